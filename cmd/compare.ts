@@ -26,7 +26,7 @@ const HELP = `Images of different sizes count as identical if the rest of the la
 --strict also requires equal sizes. To check a device that is larger than its image:
   decant compare -F raw --ignore-excess disk.qcow2 /dev/sdb
 
---member, --configuration and --snapshot apply to whichever image is an archive or a VM.
+--member, --configuration and --snapshot apply to whichever image is an archive or a VM. -f and --no-unwrap apply to <a>.
 
 Exit codes:
   0    the disks are the same

@@ -19,3 +19,12 @@ export function detectWrapper(head: Uint8Array): Wrapper | undefined {
   if (detectFormat(head, undefined).name !== "raw") return undefined;
   return isCertainlyDisk(head) ? undefined : (archive ?? detectCodec(head));
 }
+
+export const CODEC_SUFFIX = /\.(?:gz|gzip|xz|lzma|zst|zstd|bz2|bzip2|lz4)$/i;
+
+/** An archive may be compressed under any of these names. */
+const ARCHIVE_SUFFIX = /\.(?:tar|t[gx]z|tbz2?|tzst|ova|box|zip|7z)$/i;
+
+export function isNamedAsWrapped(name: string): boolean {
+  return CODEC_SUFFIX.test(name) || ARCHIVE_SUFFIX.test(name);
+}

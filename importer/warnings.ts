@@ -5,25 +5,14 @@ import type { Warning } from "../formats/disk-format.ts";
 import { FormatError } from "../formats/errors.ts";
 import { advise, wordWarnings, type Audience, type ShownWarning } from "../formats/remedy.ts";
 import { howToAccept, OPTION } from "./options.ts";
-import {
-  acceptedCodes,
-  isDiskWarning,
-  isNote,
-  severityOf,
-  type Accepted,
-  type WarningCode,
-} from "../formats/warning-codes.ts";
+import { acceptedCodes, isDiskWarning, isNote, severityOf, type Accepted } from "../formats/warning-codes.ts";
 
 /** Which warnings about the disk are allowed. By default, all but those of the severity `refusal` are. */
 export interface Tolerance {
   /** Allow only the accepted codes. */
   readonly strict?: boolean | undefined;
   readonly accept?: Accepted;
-  /** The source must match the checksum that its user gave, so its length is no evidence of a fault. */
-  readonly isPublished?: boolean | undefined;
 }
-
-const OF_LENGTH: readonly WarningCode[] = ["RAW_SHORTER_THAN_LAYOUT", "SOURCE_ENDS_IN_SECTOR", "SOURCE_UNFINISHED"];
 
 export class Warnings {
   readonly audience: Audience;
@@ -83,12 +72,10 @@ export class Warnings {
   }
 
   /** @throws FormatError FORMAT_INVALID for the warnings that `tolerance` does not allow */
-  check({ strict, accept, isPublished }: Tolerance): void {
+  check({ strict, accept }: Tolerance): void {
     const accepted = acceptedCodes(accept);
     const doubts = this.all.filter((one) => isDiskWarning(one) && !accepted.includes(one.code));
-    const refusals = doubts.filter(
-      (one) => severityOf(one) === "refusal" && !(isPublished && OF_LENGTH.includes(one.code)),
-    );
+    const refusals = doubts.filter((one) => severityOf(one) === "refusal");
     const refused = strict === true ? [...refusals, ...doubts] : refusals;
     const [first] = wordWarnings(refused, this.audience);
     if (first === undefined) return;

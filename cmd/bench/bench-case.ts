@@ -94,13 +94,10 @@ async function describeSource(
 ): Promise<BenchCase["work"]> {
   if (name === "-" || isFifo(name))
     throw new UsageError("cannot benchmark standard input or a pipe: it can be read only once");
-  const { unwrap, overlay: _overlay, scratch: _scratch, checksum: _checksum, verify: _verify, ...reading } = flags;
+  const { overlay: _overlay, scratch: _scratch, checksum: _checksum, verify: _verify, ...reading } = flags;
   const inspection = await inspect(name, { ...libraryOptions(reading, io), signal: io.signal }, "command");
   const { wrappers, format, storedSize: storedBytes, virtualSize, refused } = inspection;
   const source = label ?? inspection.source;
-  // An inspection always unwraps, so it describes other bytes than those that will be converted.
-  if (unwrap === false && (wrappers.length > 0 || refused !== null))
-    return { source, wrappers: [], format: "raw", storedBytes, virtualSize: null };
   if (refused !== null) throw new FormatError(refused.code, `decant refuses ${source}: ${refused.message}`);
   return { source, wrappers, format: format ?? "raw", storedBytes, virtualSize };
 }

@@ -17,7 +17,8 @@ export function addChoiceOptions(command: Command): Command {
     .addOption(formatOption())
     .addOption(memberOption(", or a vi:// VM's disk by label or file"))
     .addOption(configurationOption())
-    .addOption(snapshotOption());
+    .addOption(snapshotOption())
+    .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one");
 }
 
 /** The options for the local files that an image consists of. */

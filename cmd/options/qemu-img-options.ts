@@ -11,6 +11,7 @@ import {
   outputFormats,
 } from "../../formats/output/registry.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
+import { withBinaryUnit } from "../../importer/contract/quantity.ts";
 import { storageRemedy } from "../../importer/api/target-names.ts";
 import { UsageError } from "../../importer/errors.ts";
 import type { ConvertOptions } from "../../importer/index.ts";
@@ -108,7 +109,7 @@ export function addQemuImgOptions(command: Command): Command {
     .addOption(sourceCacheOption())
     .addOption(
       new Option("-r <rate>", "limit reads and also writes, unlike --limit-rate; 10M is binary, and 0 is no limit")
-        .argParser((rate) => parseQuantity(rate.replace(/[kmgtpe]$/i, "$&i")))
+        .argParser((rate) => parseQuantity(withBinaryUnit(rate)))
         .conflicts("limitRate"),
     )
     .option("-W", "no effect: decant chooses the order of writes")

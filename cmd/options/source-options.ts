@@ -8,7 +8,6 @@ import { CommonOption } from "./short-help.ts";
 /** Adds the source options under their own help heading. */
 export function addSourceOptions(command: Command): Command {
   addChoiceOptions(command.optionsGroup("Source options:"));
-  command.option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one");
   return addFileOptions(command)
     .option(
       "--overlay <source>",
@@ -26,7 +25,7 @@ export function addSourceOptions(command: Command): Command {
 export function checksumOption(): Option {
   return new CommonOption(
     "--checksum <sum|list>",
-    "expected checksum of the source as stored: [algorithm:]hex with md5, sha1, sha256 or sha512, or the file or URL of a list such as SHA256SUMS; " +
+    "expected checksum of the source as stored: [algorithm:]hex with md5, sha1, sha256 or sha512, or the file or URL of a list such as SHA256SUMS, which may name the unpacked file instead; " +
       "for a container image it covers the disk file, for an artifact the blob",
     "expected checksum of the source as stored",
   );

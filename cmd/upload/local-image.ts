@@ -91,7 +91,9 @@ export class LocalImage implements Disposable {
     const { format, member, archive } = this.#flags;
     if (archive) return;
     await enter("upload", { signal }, async (warnings) => {
-      const found = await inspectWith(this.#path, { format, member, signal }, warnings, refuse);
+      // The worker does not see the file's name.
+      const hooks = { onRefusal: refuse, unwrapsByName: false };
+      const found = await inspectWith(this.#path, { format, member, signal }, warnings, hooks);
       this.#virtualSize = found.virtualSize ?? undefined;
       // A raw disk has no tables to wait for, but a streamed 7z archive is copied whole.
       if (found.format === "raw" && !found.wrappers.includes("7z")) this.maxSpill = 0;

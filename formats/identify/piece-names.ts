@@ -14,9 +14,6 @@ const FIRST_PIECE = [
   /^(.*)(00|aa)()$/s,
 ];
 
-/** `disk.1of3`, a split zip, and the first extent of a split flat VMDK. */
-const NAMED_FIRST = /(?<!\d)0*1-?of-?\d|\.z01$|-f001\.vmdk$/i;
-
 const LATER_PIECE = /^(.*(?:[._-]|part)|x)(\d[\da-f]*|[a-z]{2})$/s;
 
 const ANY_COUNTER = /\d+|(?<=^x|\/x|[._-]|part)[a-z]{2}$/g;
@@ -48,21 +45,6 @@ export interface PieceNames {
  */
 export function differInCounter(one: string, other: string): boolean {
   return one.replace(ANY_COUNTER, "#") === other.replace(ANY_COUNTER, "#");
-}
-
-/** Whether a name or URL is like that of a first piece, which is the one with the disk's layout. */
-export function isNamedLikePiece(name: string): boolean {
-  const own = name.slice(name.lastIndexOf("/") + 1);
-  return (
-    NAMED_FIRST.test(own) ||
-    FIRST_PIECE.some((pattern) => {
-      const [, stem = "", start, suffix = ""] = pattern.exec(own) ?? [];
-      if (start === undefined) return false;
-      const style = styleOf(stem, start, suffix);
-      // A number before an extension is rather a version, as in os-1.0.1.img, unless it is all zeros.
-      return style === "split" || (style !== "other" && (suffix === "" || (/\D$/.test(stem) && style === "fromZero")));
-    })
-  );
 }
 
 /** Undefined unless `own` exists and is named like one of several pieces. */

@@ -198,6 +198,7 @@ export class Call {
     const options = {
       ...common,
       warnings: scope,
+      isLocal: this.access === undefined,
       nbd: { format },
       registry: { ...common.registry, copy, pace: this.#pace },
       locks,

@@ -59,6 +59,7 @@ const COMMON_RULES: Rules<CommonOptions> = {
 export const IMAGE_RULES: Rules<ImageOptions> = {
   ...COMMON_RULES,
   format: oneOf(diskFormats.map(({ name }) => name)),
+  unwrap: FLAG,
   member: TEXT,
   configuration: TEXT,
   snapshot: TEXT,
@@ -95,7 +96,6 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
   nocow: FLAG,
   checksum: TEXT,
   checksumFile: TEXT,
-  unwrap: FLAG,
   verify: FLAG,
   digest: FLAG,
   threads: [

@@ -11,6 +11,7 @@ import { UsageError } from "../errors.ts";
 import { findChecksum, joinedName, parseChecksumList } from "../io/checksum-list.ts";
 import type { Checksum } from "../io/checksum.ts";
 import { sourceTypeOf } from "../sources/registry.ts";
+import { isDescriptorPath } from "../sources/standard-input.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { absolutePath } from "../system/os-path.ts";
 import { Resources } from "../system/resources.ts";
@@ -101,8 +102,7 @@ function serverOf(name: PendingSource): string | undefined {
 function pathOf(source: PendingSource, { options }: Call): string | undefined {
   if (typeof source !== "string") return undefined;
   const type = sourceTypeOf(source, options.service);
-  if (type === "file")
-    return /^\/(?:dev\/(?:stdin$|fd\/)|proc\/self\/fd\/)/.test(source) ? undefined : absolutePath(source);
+  if (type === "file") return isDescriptorPath(source) ? undefined : absolutePath(source);
   if (type !== "http" && type !== "s3" && type !== "gcs") return undefined;
   return /^https?:/i.test(source) ? unescape(parseUrl(source)?.pathname ?? "") : source;
 }

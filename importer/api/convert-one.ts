@@ -40,8 +40,6 @@ export interface ConvertHooks {
   readonly onTarget?: (target: Owned<Target>) => void;
   /** The permission bits of the archive. */
   readonly sourceMode?: Call["sourceMode"];
-  /** The archive must match the user's checksum. */
-  readonly isPublished?: boolean;
   readonly warningsOf?: (source: Source) => readonly Warning[];
 }
 
@@ -52,7 +50,7 @@ export async function convertOne(
   warnings: Warnings,
   hooks: ConvertHooks = {},
 ): Promise<ConvertResult> {
-  const { warningsOf, role, rateLimit, isPublished } = hooks;
+  const { warningsOf, role, rateLimit } = hooks;
   const started = performance.now();
   await using resources = new Resources();
   const pipe = resources.use(pipeOf(target));
@@ -66,7 +64,7 @@ export async function convertOne(
     throw new UsageError(advise`${OPTION.verify} reads the target back, which a pipe does not allow`);
   const chosen = chooseOutput(options);
   const { format, compression } = chosen;
-  const policy = policyOf(targetName, options, call, chosen);
+  const policy = policyOf(targetName, options, chosen);
   const { onProgress, onNote } = options;
   using reports = new ProgressReports(call, onProgress);
   warnings.onNote = onNote && reports.guard(onNote);
@@ -107,7 +105,6 @@ export async function convertOne(
     },
     run: (running) => reports.during(running, checkOf(options)),
     role,
-    isPublished,
   }).catch((error: unknown) => {
     throw reports.failure ?? error;
   });
@@ -205,11 +202,12 @@ function checkOf({ digest, verify }: ConvertOptions): string | undefined {
   return verify === true ? "the verification of the disk" : undefined;
 }
 
-function policyOf(targetName: string, options: ConvertOptions, { warnings }: Call, output: Output): Policy {
-  const grown = growthTo(options.size, warnings);
+function policyOf(targetName: string, options: ConvertOptions, output: Output): Policy {
+  const grown = growthTo(options.size);
   return {
     finalSize: (virtualSize) => sizeIn(output, grown(virtualSize)),
     checkRoom: (leastSize) => void sizeIn(output, leastSize),
     spillFolder: spillFolderOf(targetName, options.scratch),
+    unwrapsByName: true,
   };
 }

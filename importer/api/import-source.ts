@@ -3,7 +3,6 @@
  * added here protects each of them.
  */
 import { amended, FormatError, isError, isRefusedForWarnings } from "../../formats/errors.ts";
-import { isNamedLikePiece } from "../../formats/identify/piece-names.ts";
 import { UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
 import { importOf, type Import } from "../processor/overlays/chain-import.ts";
@@ -25,7 +24,7 @@ import { unusedOptionNotes } from "./unused-options.ts";
 /** The options of a run that depend on the front end. */
 export type Policy = Pick<
   RunOptions,
-  "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar" | "beforeCommit"
+  "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar" | "unwrapsByName" | "beforeCommit"
 >;
 
 export interface ImportPlan {
@@ -44,8 +43,6 @@ export interface ImportPlan {
   /** Runs the import, and reports its progress meanwhile. */
   readonly run: (running: Import) => Promise<Report>;
   readonly role?: Role | undefined;
-  /** Whether a checksum shows that the publisher meant these bytes. Default: if the options give one. */
-  readonly isPublished?: boolean | undefined;
   /** The options that get no note if they have no effect. */
   readonly unnoted?: readonly string[];
 }
@@ -96,10 +93,7 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
   const open = (): Promise<Source> => call.open(pending, { ...http, copy: saved.copy, scope });
   const source = await open();
   const checksum = listed?.checksumOf(pending, source.pieces) ?? given;
-  // The pieces of a split file are published with checksums too.
-  const isPublished =
-    (plan.isPublished ?? checksum !== undefined) && (source.pieces !== undefined || !isNamedLikePiece(source.name));
-  const runOptions = { ...toRunOptions(options, call, plan.policy(source)), checksum, isPublished, saved };
+  const runOptions = { ...toRunOptions(options, call, plan.policy(source)), checksum, saved };
   const isPiece = await checkNeighbours(source, options, call);
   refuseOwnInput(source, targetName, options);
   const target = early ?? openTarget();

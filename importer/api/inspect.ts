@@ -23,11 +23,11 @@ export async function inspect(
   /** @internal */ asQemuImg = false,
 ): Promise<Inspection> {
   return await enter(to, options, async (warnings) => {
-    const more: Details = async (opened, unwrapped, image) => ({
+    const details: Details = async (opened, unwrapped, image) => ({
       ...(image !== undefined && image.virtualSize === undefined && (await statedSizeOf(opened, unwrapped))),
       ...(asQemuImg && (await qemuInfo(opened, unwrapped, image))),
     });
-    const inspection = await inspectWith(source, options, warnings, () => undefined, more);
+    const inspection = await inspectWith(source, options, warnings, { details });
     try {
       if (inspection.refused === null) warnings.check({ accept: options.accept });
       return inspection;

@@ -16,6 +16,7 @@ import { spillInto } from "../engine/stream/spill-file.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { LayoutCheck } from "../processor/layout.ts";
+import type { RunOptions } from "../processor/run-options.ts";
 import { unlessUnreadable } from "../unwrap/find-parent.ts";
 import { sourceVersionOf } from "../sources/source-version.ts";
 import type { DiskList, Source } from "../sources/source.ts";
@@ -45,17 +46,21 @@ const SLOTS = 12;
 /** Gives further keys of an inspection. `image` is undefined if it was refused. */
 export type Details = (source: Source, unwrapped: Unwrapped, image: DiskImage | undefined) => Promise<object>;
 
+interface Hooks extends Pick<RunOptions, "unwrapsByName"> {
+  /** Called with the error that the result's `refused` will describe; it may throw instead. */
+  readonly onRefusal?: (error: FormatError) => void;
+  readonly details?: Details;
+}
+
 export function refusalOf(error: FormatError, { audience }: Warnings): Inspection["refused"] {
   return { code: error.code, message: withoutSecrets(errorText(error, audience)) };
 }
 
-/** @param onRefusal called with the error that the result's `refused` will describe; it may throw instead */
 export async function inspectWith(
   source: ImageSource,
   options: ImageOptions,
   warnings: Warnings,
-  onRefusal: (error: FormatError) => void,
-  details?: Details,
+  hooks: Hooks,
 ): Promise<Inspection> {
   await using resources = new Resources();
   const pending = adoptSource(source, resources);
@@ -75,7 +80,7 @@ export async function inspectWith(
     count++;
     descriptor = count === 1 ? xml : undefined;
   };
-  const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor, onRefusal, details), call.signal);
+  const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor, hooks), call.signal);
   const machines = listedMachines(descriptor, options.configuration);
   warnings.scope().add(...leftOutWarnings(machines, [...machines.disks, ...machines.cdroms]));
   return { ...inspection, warnings: warnings.shown().warnings, ...listsOf(descriptor, options.configuration) };
@@ -85,13 +90,12 @@ async function inspectSource(
   call: Call,
   source: Source,
   onDescriptor: (xml: Uint8Array) => void,
-  onRefusal: (error: FormatError) => void,
-  details: Details | undefined,
+  { onRefusal, details, ...reading }: Hooks,
 ): Promise<Inspection> {
   let unwrapped: Unwrapped | undefined;
   try {
     await checkNeighbours(source, call.options, call);
-    unwrapped = await unwrapImage(call, source, { ...call.decoding, ...SERIAL }, onDescriptor);
+    unwrapped = await unwrapImage(call, source, { ...call.decoding, ...SERIAL, ...reading }, onDescriptor);
     const headers = await readHeaders(unwrapped, call, source);
     // Only the headers decide whether an image is readable, and a running VM may be changing the rest.
     await unlessUnreadable(new LayoutCheck(source, unwrapped, call.decoding.decoders).run());
@@ -99,7 +103,7 @@ async function inspectSource(
     return { ...describe(source, unwrapped, headers, null, call.warnings), ...more };
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
-    onRefusal(error);
+    onRefusal?.(error);
     const refused = refusalOf(error, call.warnings);
     const virtualSize = unwrapped === undefined ? null : await linkedSize(unwrapped);
     const more = unwrapped && (await details?.(source, unwrapped, undefined));

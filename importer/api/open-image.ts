@@ -9,6 +9,8 @@ import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { copyToTemporary, TemporaryFile } from "../targets/temporary-file.ts";
 import type { ImageFile } from "../processor/state.ts";
+import type { RunOptions } from "../processor/run-options.ts";
+import { rawUnwrapping } from "../sources/raw-unwrapping.ts";
 import { unwrapSource } from "../sources/unwrap-source.ts";
 import type { Source } from "../sources/source.ts";
 import { detectInFile } from "../unwrap/detect-image.ts";
@@ -28,16 +30,20 @@ export interface OpenedImage extends ImageFile {
   readonly warnings: readonly Warning[];
 }
 
+/** What differs from the call's options. */
+type Reading = Pick<UnwrapOptions, "unwrap"> & Pick<Overrides, "format"> & Pick<RunOptions, "unwrapsByName">;
+
 /** @throws FormatError, SourceError */
 export async function unwrapImage(
   { options, resources, follows, followDirs }: Call,
   source: Source,
-  decoding: DecodeOptions & Pick<UnwrapOptions, "unwrap"> & Pick<Overrides, "format">,
+  { unwrapsByName = true, ...decoding }: DecodeOptions & Reading,
   onDescriptor?: (xml: Uint8Array) => void,
 ): Promise<Unwrapped> {
+  const reading = { format: options.format, member: options.member, unwrap: options.unwrap, ...decoding };
   const unwrapped = await unwrapSource(source, {
-    format: options.format,
-    ...decoding,
+    ...reading,
+    ...(unwrapsByName && rawUnwrapping(source, reading)),
     ...wantedWithin(source.selectedBy, options.member),
     configuration: options.configuration,
     archives: true,
@@ -59,7 +65,7 @@ export async function unwrapImage(
 export async function openImage(
   call: Call,
   pending: PendingSource,
-  { unwrap, ...overrides }: Overrides & Pick<UnwrapOptions, "unwrap"> = {},
+  { unwrap = call.options.unwrap, ...overrides }: Overrides & Pick<UnwrapOptions, "unwrap"> = {},
 ): Promise<OpenedImage> {
   const source = await call.open(pending, overrides);
   const { format: given, join } = { ...call.options, ...overrides };
@@ -69,7 +75,7 @@ export async function openImage(
   // Detect the format again on the complete file, because a fixed VHD is recognised only by its footer.
   const format =
     unwrapped.file === undefined && source.guestDisk === undefined && ["raw", "vpc"].includes(unwrapped.format.name)
-      ? await detectInFile(file, unwrapped.head, { format: given })
+      ? await detectInFile(file, unwrapped.head, { format: given, unwrap })
       : unwrapped.format;
   const image = await driveParser(format.open(file.size), file);
   const { virtualSize = file.size } = image;

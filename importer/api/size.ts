@@ -1,14 +1,14 @@
 /**
- * Parses sizes: Kubernetes quantities, and qemu-img's spellings where the two do not conflict.
+ * Parses sizes: Kubernetes quantities, and qemu-img's spellings. Where the two conflict, a local disk's size is qemu-img's.
  */
 import { OPTION } from "../options.ts";
 import { alignUp, SECTOR } from "../../formats/helpers/bytes.ts";
-import { decimalWarning, quantityInBytes } from "../contract/quantity.ts";
+import { decimalWarning, quantityInBytes, withBinaryUnit } from "../contract/quantity.ts";
 import { UsageError } from "../errors.ts";
 import type { Warnings } from "../warnings.ts";
 
 const SIZE = /^(\d+(?:\.\d+)?) ?(?:([kmgtpe])(i)?)?(b)?$/i;
-/** These suffixes are decimal in Kubernetes and in decant, but binary in qemu-img. */
+/** These suffixes are decimal in Kubernetes, but binary in qemu-img. */
 const DECIMAL_UNITS = "kMGTP";
 
 /** Returns whole bytes, rounded up. @throws UsageError that quotes the text */
@@ -30,10 +30,10 @@ export function parseQuantity(text: string, warnings?: Warnings): number {
  * @param size the disk's final size or, with a leading `+`, the amount to add
  * @returns a function from the virtual size to the final size, which throws UsageError if the disk would shrink
  */
-export function growthTo(size: string | number | undefined, warnings: Warnings): (virtualSize: number) => number {
+export function growthTo(size: string | number | undefined): (virtualSize: number) => number {
   if (size === undefined) return (virtualSize) => virtualSize;
   const isRelative = typeof size === "string" && size.startsWith("+");
-  const bytes = typeof size === "string" ? parseQuantity(size.slice(isRelative ? 1 : 0), warnings) : size;
+  const bytes = typeof size === "string" ? parseQuantity(withBinaryUnit(size.slice(isRelative ? 1 : 0))) : size;
   return (virtualSize) => {
     const wanted = alignUp(bytes + (isRelative ? virtualSize : 0), SECTOR);
     if (wanted >= virtualSize) return wanted;

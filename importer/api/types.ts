@@ -85,7 +85,7 @@ export type CommonOptions = Optional<{
   connections: number;
   /** Seconds without data before reconnecting. Default: 60. */
   stallTimeout: number;
-  /** Seconds to keep retrying a server that goes away during the transfer. Default: 300. */
+  /** Seconds to keep retrying a server that goes away during the transfer. Default: 300. If given, it covers the start too. */
   outageTimeout: number;
 }>;
 
@@ -93,6 +93,11 @@ export type ImageOptions = CommonOptions &
   Optional<{
     /** Default: detected from the content. */
     format: DiskFormat["name"];
+    /**
+     * If false, the source is not decompressed or unpacked. Use it for a raw disk whose first bytes look like a
+     * compressed file or an archive. Default: true.
+     */
+    unwrap: boolean;
     /** The archive member that holds the disk, or the label or file of a VM's disk. */
     member: string;
     /**
@@ -109,13 +114,8 @@ export type ConvertOptions = ImageOptions &
   Optional<{
     /** Paths or URLs of qcow2 overlays, such as incremental backups, to apply to the source, oldest first. */
     overlays: readonly (string | URL)[];
-    /** Grows the disk to this size: bytes, or a quantity such as `"10Gi"`. */
+    /** Grows the disk to this size: bytes, or a size such as `"10G"`, which is 10 GiB. */
     size: number | string;
-    /**
-     * If false, the source is not decompressed or unpacked. Use it for a raw disk whose first bytes look like a
-     * compressed file or an archive. Default: true.
-     */
-    unwrap: boolean;
     /** Default: `off`. */
     preallocate: "off" | "falloc" | "full";
     /** On XFS, the file is allocated in units of this many bytes; 0 sets no hint. Default: 1 MiB, if room is certain. */

@@ -69,6 +69,11 @@ function factorOf(suffix: string): Factor | undefined {
   return { base: 10n, exponent };
 }
 
+/** Turns qemu-img's `10G` into `10Gi`. */
+export function withBinaryUnit(text: string): string {
+  return text.trim().replace(/(?<=^[+\d. ]+)[kmgtpe]$/i, (unit) => `${unit.toUpperCase()}i`);
+}
+
 export function decimalWarning(given: string, bytes: number, binary: string): Warning {
   const message = `${given} is decimal, ${bytes} bytes; write ${binary} for the binary unit that qemu-img uses`;
   return { code: "SIZE_IS_DECIMAL", message };

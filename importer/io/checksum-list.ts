@@ -2,9 +2,10 @@
  * Lists of checksums such as SHA256SUMS, in the forms of GNU coreutils, BSD, OpenSSL and PowerShell, plain or
  * clearsigned.
  */
-import { basename, extname } from "node:path";
+import { extname } from "node:path";
 import { listed, quoted } from "../../formats/archives/shown-names.ts";
 import { advise } from "../../formats/remedy.ts";
+import { CODEC_SUFFIX } from "../../formats/wrappers.ts";
 import { OPTION } from "../options.ts";
 import { UsageError } from "../errors.ts";
 import { HEX_LENGTHS, type Checksum } from "./checksum.ts";
@@ -29,23 +30,7 @@ const MAX_ENTRIES = 50_000;
 /** Matches the file name of a specific build, or of an alias for the newest build. */
 const BUILD_OR_ALIAS = /(?:build|snapshot)[._-]?\d|current|latest/i;
 
-const PIECE_SUFFIX = /(?:[._-]part)?[._-]?(?:\d+|aa+)$/i;
-
-/** By the suffix of a packed file, the command that writes its content to a pipe. */
-const UNPACKERS: ReadonlyMap<string, string> = new Map([
-  [".gz", "gzip -dc"],
-  [".bz2", "bzip2 -dc"],
-  [".xz", "xz -dc"],
-  [".lzma", "xz -dc"],
-  [".zst", "zstd -dc"],
-  [".lz4", "lz4 -dc"],
-]);
-
-/** The same for archives, which these commands cannot read from a pipe. */
-const EXTRACTORS: ReadonlyMap<string, string> = new Map([
-  [".zip", "unzip -p FILE MEMBER"],
-  [".7z", "7z x -so FILE MEMBER"],
-]);
+export const PIECE_SUFFIX = /(?:[._-]part)?[._-]?(?:\d+|aa+)$/i;
 
 const SEPARATOR = /[/\\]/;
 
@@ -80,7 +65,7 @@ export function parseChecksumList(text: string): ChecksumList {
 
 /**
  * Finds the strongest checksum of a file. If several entries have its name, those that match most of its directories
- * are used. A list that names only other files is refused here, since a mismatch would show only after the target is
+ * are used, and if none has, those of the unpacked file. A list that names only other files is refused here, since a mismatch would show only after the target is
  * overwritten.
  * @param file the file's path; if the source has none, undefined, and the list must then name only one file
  * @param listName the list's name for messages, without secrets
@@ -102,23 +87,22 @@ export function findChecksum(
   // SourceForge's links end in NAME/download.
   if (isUrl && wanted[0] === "download" && wanted[1] && entriesFor(entries, wanted).length === 0) wanted.shift();
   const shown = file === undefined ? "the source" : quoted(wanted[0] ?? "");
-  const only = `${listName} has no checksum for ${shown}, only for`;
   const named = entriesFor(entries, wanted);
   // The list may name the file differently. openSUSE lists its "Current" image under the name of a specific build, and
   // sha256sum prints the name "-" for input from a pipe.
   const isRenamed = names.length === 1 && BUILD_OR_ALIAS.test(`${names[0]} ${wanted[0]}`);
   const isForAny = file === undefined || isRenamed || names.every((name) => name === "" || name === "-");
-  if (named.length === 0) refuseIfListedUnpacked(entries, wanted, { only, isRenamed, isUrl });
-  const [first, ...others] = isForAny ? strongest(entries) : named;
+  const unpacked = named.length === 0 ? unpackedEntries(entries, wanted, isRenamed) : [];
+  const [first, ...others] = unpacked.length > 0 ? unpacked : isForAny ? strongest(entries) : named;
   if (first === undefined) {
-    throw new UsageError(`${only} ${listed(names)}`, {
+    throw new UsageError(`${listName} has no checksum for ${shown}, only for ${listed(names)}`, {
       remedy: advise`${remedy} It must be that of this very file, not of a packed or unpacked copy.`,
     });
   }
   if (others.some(({ hex }) => hex !== first.hex)) {
     throw new UsageError(`${listName} has different checksums for ${shown}`, { remedy });
   }
-  return { algorithm: first.algorithm, hex: first.hex };
+  return { algorithm: first.algorithm, hex: first.hex, ...(unpacked.length > 0 && { isUnpacked: true }) };
 }
 
 /** @param wanted the parts of a path, last first */
@@ -130,36 +114,18 @@ function strongest(entries: readonly ChecksumEntry[]): ChecksumEntry[] {
   return best(entries, ({ hex }) => hex.length);
 }
 
-/** The unpacked file's checksum would mismatch only after the import. `only` starts the message. */
-function refuseIfListedUnpacked(
+/** The entries for the file that a compressed file, zip or 7z is named after. */
+function unpackedEntries(
   entries: readonly ChecksumEntry[],
   [name = "", ...folders]: readonly string[],
-  { only, isRenamed, isUrl }: { readonly only: string; readonly isRenamed: boolean; readonly isUrl: boolean },
-): void {
-  const suffix = extname(name);
-  const unpack = unpackCommand(suffix.toLowerCase(), isUrl);
-  const unpacked = basename(name, suffix);
+  isRenamed: boolean,
+): ChecksumEntry[] {
+  const unpacked = name.replace(CODEC_SUFFIX.test(name) ? CODEC_SUFFIX : /\.(?:zip|7z)$/i, "");
+  if (unpacked === name) return [];
   // An alias and its build have different names, but the same ending.
   const isAlike = (other: string): boolean => extname(other) !== "" && extname(other) === extname(unpacked);
   const ofBuild = isRenamed ? strongest(entries).filter((one) => isAlike(one.name)) : [];
-  const [entry] = [...entriesFor(entries, [unpacked, ...folders]), ...ofBuild];
-  if (unpack === undefined || entry === undefined) return;
-  const sum = `${entry.algorithm}:${entry.hex}`;
-  throw new UsageError(`${only} the unpacked file ${quoted(entry.name)}`, {
-    remedy: {
-      command: `Unpack it in a pipe: ${unpack} | decant convert --checksum ${sum} - TARGET.`,
-      library: advise`Unpack it into a stream, and convert that with ${sum} as ${OPTION.checksum}.`,
-      pod: "Import the unpacked file, or list the checksum of the packed one.",
-    },
-  });
-}
-
-function unpackCommand(suffix: string, isUrl: boolean): string | undefined {
-  const [filter, extractor] = [UNPACKERS.get(suffix), EXTRACTORS.get(suffix)];
-  if (filter !== undefined) return isUrl ? `curl -fL URL | ${filter}` : `${filter} FILE`;
-  return extractor !== undefined && isUrl
-    ? `curl -fL -o packed${suffix} URL && ${extractor.replace("FILE", `packed${suffix}`)}`
-    : extractor;
+  return [...entriesFor(entries, [unpacked, ...folders]), ...ofBuild];
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * A checksum over the bytes as they are stored, before anything is unwrapped: `sha256:9f86d0…`.
+ * A checksum of a source, such as `sha256:9f86d0…`. It covers the bytes as they are stored, unless a list says otherwise.
  */
 import { createHash, type Hash } from "node:crypto";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
@@ -12,6 +12,8 @@ export interface Checksum {
   readonly algorithm: keyof typeof HEX_LENGTHS;
   /** Lower case. */
   readonly hex: string;
+  /** It is that of the file inside the source's outermost wrapper. */
+  readonly isUnpacked?: true;
 }
 
 /** @throws UsageError naming what is wrong */
@@ -46,6 +48,32 @@ function isAlgorithm(name: string): name is Checksum["algorithm"] {
   return Object.hasOwn(HEX_LENGTHS, name);
 }
 
+/** Hashes the layer of a source that its checksum covers. */
+export class SourceChecksum {
+  readonly #expected: Checksum;
+  #stream: ChecksummedStream | undefined;
+
+  constructor(expected: Checksum) {
+    this.#expected = expected;
+  }
+
+  /** @throws UsageError if that layer has not passed */
+  get stream(): ChecksummedStream {
+    if (this.#stream !== undefined) return this.#stream;
+    throw new UsageError("the checksum is that of one unpacked file, but the source has several", {
+      remedy: "Unpack the source, and check its files with sha256sum -c.",
+    });
+  }
+
+  readonly wrapStored = (stream: ByteStream): ByteStream => (this.#expected.isUnpacked ? stream : this.#wrap(stream));
+
+  readonly wrapContent = (stream: ByteStream): ByteStream => (this.#expected.isUnpacked ? this.#wrap(stream) : stream);
+
+  #wrap(stream: ByteStream): ByteStream {
+    return (this.#stream = new ChecksummedStream(stream, this.#expected));
+  }
+}
+
 /** Hashes a stream as it passes; the comparison comes after its end. */
 export class ChecksummedStream extends WatchedStream {
   readonly #expected: Checksum;
@@ -71,9 +99,11 @@ export class ChecksummedStream extends WatchedStream {
     while (!this.#ended) await this.read(rest);
     const actual = this.#hash.digest("hex");
     if (actual === this.#expected.hex) return;
-    const { algorithm, hex } = this.#expected;
-    const hashed =
-      wrapper && `The ${wrapper} file was hashed as it is stored, so a checksum of the unpacked image cannot match. `;
+    const { algorithm, hex, isUnpacked } = this.#expected;
+    const how = isUnpacked
+      ? "unpacked before it was hashed, since the list names the unpacked file"
+      : "hashed as it is stored, so a checksum of the unpacked image cannot match";
+    const hashed = wrapper && `The ${wrapper} file was ${how}. `;
     throw new SourceError("SOURCE_CHECKSUM", `the source's ${algorithm} is ${actual}, not ${hex}`, {
       remedy: `${hashed ?? "The whole source was hashed as it is stored. "}Check the source and the checksum; if both are right, the file is corrupt. The new disk was discarded.`,
       context: { algorithm, expected: hex, actual },

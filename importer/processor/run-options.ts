@@ -10,7 +10,7 @@ import type { Checksum } from "../io/checksum.ts";
 import type { Phase } from "../phases.ts";
 import type { SavedProgress } from "../resume/saved-progress.ts";
 import type { SpillLocation } from "../engine/stream/spill-file.ts";
-import type { Tolerance, Warnings } from "../warnings.ts";
+import type { Warnings } from "../warnings.ts";
 
 /** What results say about a finished disk. */
 export interface DiskFacts {
@@ -22,7 +22,7 @@ export interface DiskFacts {
   readonly digest: string | undefined;
 }
 
-export interface RunOptions extends Budget, Pick<Tolerance, "isPublished"> {
+export interface RunOptions extends Budget {
   /**
    * Maps a virtual size to the final disk size, which is never smaller. Called before the first write if the virtual
    * size is known, and again at the end. A file or device also asks for the least size, with 0.
@@ -39,6 +39,8 @@ export interface RunOptions extends Budget, Pick<Tolerance, "isPublished"> {
   readonly keepsTar?: boolean;
   /** If false, no compression or archive is removed. */
   readonly unwrap?: boolean | undefined;
+  /** A source that is called raw is unwrapped only as far as its name says. */
+  readonly unwrapsByName?: boolean;
   readonly checksum: Checksum | undefined;
   /** Read the target back and compare it with the source. */
   readonly verify: boolean;

@@ -4,7 +4,7 @@
 import { packExtents } from "../../formats/archives/packed-extents.ts";
 import { UsageError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
-import { decimalWarning, quantityInBytes } from "../contract/quantity.ts";
+import { decimalWarning, quantityInBytes, withBinaryUnit } from "../contract/quantity.ts";
 import { openLocalAccess, type RandomAccess } from "../io/random-access.ts";
 import type { Warnings } from "../warnings.ts";
 import type { Source } from "./source.ts";
@@ -14,17 +14,19 @@ export const BLANK = "blank:";
 
 /**
  * @param name `blank:10Gi`
+ * @param isLocal `10G` is binary, as in qemu-img, instead of a Kubernetes quantity
  * @throws UsageError without a size
  */
-export function openBlank(name: string, warnings?: Warnings): Source {
-  const quantity = name.slice(BLANK.length);
+export function openBlank(name: string, isLocal = false, warnings?: Warnings): Source {
+  const given = name.slice(BLANK.length);
+  const quantity = isLocal ? withBinaryUnit(given) : given;
   const size = quantityInBytes(quantity);
   if (size === undefined || size === 0 || !Number.isSafeInteger(size)) {
     throw new UsageError(`${name.slice(0, 100)} has no valid size`, {
       remedy: "Put the size after the colon, e.g. blank:10Gi",
     });
   }
-  if (/\d[kMGTP]$/.test(quantity)) warnings?.add(decimalWarning(quantity, size, `${quantity.toUpperCase()}i`));
+  if (/\d[kMGTP]$/.test(quantity)) warnings?.add(decimalWarning(quantity, size, withBinaryUnit(quantity)));
   return blankSource(size, name);
 }
 

@@ -4,8 +4,10 @@
 import fs from "node:fs";
 import path from "node:path";
 import { piecesAmong, type PieceNames } from "../../formats/identify/piece-names.ts";
+import { isDescriptorPath } from "./standard-input.ts";
 
 export function piecesAround(file: string): PieceNames | undefined {
+  if (isDescriptorPath(file)) return undefined;
   return piecesAmong(path.basename(file), (name) => isFile(`${path.dirname(file)}/${name}`));
 }
 

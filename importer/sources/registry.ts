@@ -38,6 +38,8 @@ interface CommonOptions {
   readonly http: HttpOptions;
   /** Gets the warnings about the source and its connection, also those that arise after opening. */
   readonly warnings?: Warnings | undefined;
+  /** Set for a local command or the library, and not for a worker. */
+  readonly isLocal?: boolean;
   /** Cancels opening. */
   readonly signal: AbortSignal;
   /**
@@ -76,7 +78,10 @@ interface SourceType {
 const sourceTypes = {
   file: { open: (name, { signal, locks, directReads }) => openPath(name, signal, locks, directReads) },
   stdin: { pattern: /^-$/, open: (_, { locks, directReads }) => openStandardInput(locks, directReads) },
-  blank: { pattern: new RegExp(`^${BLANK}`), open: (name, { warnings }) => openBlank(name, warnings) },
+  blank: {
+    pattern: new RegExp(`^${BLANK}`),
+    open: (name, { isLocal, warnings }) => openBlank(name, isLocal, warnings),
+  },
   http: {
     pattern: /^https?:\/\//i,
     open: async (name, options) => await (await import("./http.ts")).openUrl(name, options),

@@ -11,6 +11,11 @@ import { closeAfterReading } from "../io/read-descriptor.ts";
 const STDIN = 0;
 export const STDIN_PATH = "/proc/self/fd/0";
 
+/** Whether a path names an open file by its number, which says nothing about that file. */
+export function isDescriptorPath(name: string): boolean {
+  return /^\/(?:dev\/(?:stdin$|fd\/)|proc\/\w+\/fd\/)/.test(name);
+}
+
 /** @throws SourceError SOURCE_UNAVAILABLE if it is redirected from an image in use */
 export function openStandardInput(locks?: SourceLocks, directReads?: DirectReads): Source {
   const name = "standard input";

@@ -118,7 +118,9 @@ async function unwrapDownload(
   options: UnwrapSourceOptions,
   streamed: (stream: ByteStream) => Promise<Unwrapped>,
 ): Promise<Unwrapped> {
-  const { copy, checksum, checkpoints } = options;
+  const { copy, checkpoints } = options;
+  // Many different downloads unpack to the same file.
+  const checksum = options.checksum?.isUnpacked === true ? undefined : options.checksum;
   const waitsForRanges = options.needsRanges === true || checkpoints?.exists === true;
   const hasProgress = checkpoints?.exists === true || copy?.exists === true;
   const offered = download.prefersRanges ? "preferred" : "possible";

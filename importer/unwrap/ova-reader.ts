@@ -39,6 +39,8 @@ export interface OvaInput extends Omit<ArchiveContext, "randomAccess"> {
    */
   readonly openIndex: OpenIndex | undefined;
   readonly openSpill: () => Spill;
+  /** Lets the caller hash the content of the outermost wrapper, if that is an archive too. */
+  readonly wrapContent?: ((stream: ByteStream) => ByteStream) | undefined;
   readonly configuration: string | undefined;
   readonly resources: Resources;
 }
@@ -124,8 +126,9 @@ export class OvaReader {
   }
 
   async #openArchive(outer: ByteStream): Promise<AsyncGenerator<ArchiveEntry>> {
-    const { resources, openSpill } = this.#input;
-    const { head, stream } = await PeekedStream.peek(resources.use(outer), HEAD_LENGTH);
+    const { resources, openSpill, wrapContent } = this.#input;
+    const bytes = this.wrappers.length === 1 ? (wrapContent?.(outer) ?? outer) : outer;
+    const { head, stream } = await PeekedStream.peek(resources.use(bytes), HEAD_LENGTH);
     const wrapper = detectWrapper(head);
     if (wrapper === undefined || this.wrappers.push(wrapper.name) > MAX_WRAPPERS) throw this.#notAnOva();
     if ("decode" in wrapper) return await this.#openArchive(wrapper.decode(stream, this.#input.decoding));

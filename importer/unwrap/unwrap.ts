@@ -1,6 +1,6 @@
 /**
  * Removes a source's compression and archive layers, in any nesting, until a disk remains. Layers are detected by
- * content, never by name.
+ * content. A name never adds one, but a disk that is called raw must have a name that shows them.
  *
  * Random access is preserved through tars, whose members are ranges of the file. From the first compression layer on,
  * the data is a stream.
@@ -17,13 +17,15 @@ import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH, type DiskFormat, type Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { VOLUME_PROBE_LENGTH } from "../../formats/identify/known-volume.ts";
-import { detectWrapper, type Wrapper } from "../../formats/wrappers.ts";
+import { advise } from "../../formats/remedy.ts";
+import { CODEC_SUFFIX, detectWrapper, isNamedAsWrapped, type Wrapper } from "../../formats/wrappers.ts";
 import { SourceError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { Spill } from "../io/spill.ts";
 import type { StreamSurvey } from "../io/stream-survey.ts";
+import { OPTION } from "../options.ts";
 import type { Resources } from "../system/resources.ts";
 import { openMember } from "./archive-file.ts";
 import { openMemberStream, streamWalker } from "./archive-stream.ts";
@@ -48,6 +50,10 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions, WalkOptions
    * detected.
    */
   readonly verbatimOnceDecoded?: boolean;
+  /** The name of a file that is called raw. A wrapper that it does not show may be the guest's data, and is refused. */
+  readonly rawName?: string | undefined;
+  /** Lets the caller hash the content of a stream's outermost wrapper, or the stream itself if it has none. */
+  readonly wrapContent?: ((stream: ByteStream) => ByteStream) | undefined;
   /** Set when unpacking a tree of files: only compression is removed, and the tar reader validates the rest. */
   readonly isTree?: boolean;
   readonly onLateManifest?: OnLateManifest | undefined;
@@ -130,6 +136,7 @@ export async function unwrapFile(
       const format = await detectInFile(file, start, innermost(options, found), found.warnings);
       return { ...found, format, head, start, isUnrecognised: isUnrecognised(format, start), file, stream: undefined };
     }
+    requireNamed(wrapper, options, found);
     const member =
       wrapper.name === "tar" ? await openMember(wrapper, file, options.member, selecting(options)) : undefined;
     if (member === undefined)
@@ -157,14 +164,17 @@ export async function unwrapStream(
 ): Promise<Unwrapped> {
   let options = given;
   const decoding = { ...options, onNote: (note: Warning) => found.warnings.add(note) };
+  const { wrapContent = (stream: ByteStream) => stream } = options;
   let bytes = outer;
   try {
     for (;;) {
+      if (found.wrappers.length === 1) bytes = wrapContent(bytes);
       const { head: start, stream } = await PeekedStream.peek(bytes, VOLUME_PROBE_LENGTH);
       const head = start.subarray(0, HEAD_LENGTH);
       const wrapper = wrapperOf(head, options);
       if (wrapper === undefined) {
-        const detected = await detectInStream(stream, start, innermost(options, found), found.warnings);
+        const content = found.wrappers.length === 0 ? wrapContent(stream) : stream;
+        const detected = await detectInStream(content, start, innermost(options, found), found.warnings);
         return {
           ...found,
           ...detected,
@@ -174,6 +184,7 @@ export async function unwrapStream(
           file: undefined,
         };
       }
+      requireNamed(wrapper, options, found);
       const openIndex = bytes === outer ? randomAccess : undefined;
       const { openSpill, resources } = options;
       const maySpill = openSpill !== undefined && "needsIndex" in wrapper && wrapper.needsIndex(head);
@@ -189,6 +200,7 @@ export async function unwrapStream(
         "statedSize" in wrapper ? await wrapper.statedSize?.(head, await openIndex?.("free")) : undefined;
       if ("decode" in wrapper) {
         bytes = wrapper.decode(stream, decoding);
+        options = { ...options, rawName: options.rawName?.replace(CODEC_SUFFIX, "") };
         if (options.verbatimOnceDecoded === true) options = { ...options, verbatim: true };
         continue;
       }
@@ -246,7 +258,21 @@ async function selectFromIndex(
 }
 
 function within(member: string, options: UnwrapOptions): UnwrapOptions {
-  return { ...options, ...wantedWithin(member, options.member) };
+  const rawName = options.rawName === undefined ? undefined : member;
+  return { ...options, rawName, ...wantedWithin(member, options.member) };
+}
+
+/** @throws FormatError FORMAT_UNSUPPORTED */
+function requireNamed(wrapper: Wrapper, { rawName, name = "the source" }: UnwrapOptions, { wrappers }: Facts): void {
+  if (rawName === undefined || isNamedAsWrapped(rawName)) return;
+  const [subject, first] = wrappers.length === 0 ? [name, ""] : [`the content of ${name}`, "unpack that yourself and "];
+  throw new FormatError(
+    "FORMAT_UNSUPPORTED",
+    `${subject} begins like a ${wrapper.name} file, but is not named like one`,
+    {
+      remedy: advise`If it is the raw disk itself, ${first}use ${OPTION.noUnwrap}. If it holds the disk, omit ${OPTION.format}.`,
+    },
+  );
 }
 
 function selecting(options: UnwrapOptions): Omit<SelectOptions, "member"> {

@@ -5,7 +5,7 @@ import { FormatError } from "../../formats/errors.ts";
 import { unpacksArchive } from "../contract/config.ts";
 import { consequences, errorCode } from "../contract/outcome.ts";
 import type { PendingSource } from "../api/call.ts";
-import { importSource, type Imported, type ImportPlan, type Policy } from "../api/import-source.ts";
+import { importSource, type Imported, type Policy } from "../api/import-source.ts";
 import { SHARED_OPTIONS } from "../contract/shared-options.ts";
 import type { Throughput } from "../contract/throughput.ts";
 import { plainText } from "../network/redact.ts";
@@ -36,7 +36,7 @@ export interface ImportSettings extends Worker {
 /** @param onStart gets the import just before it runs */
 export async function importInto(
   openTarget: (aborted?: AnyTarget, savesSpace?: boolean) => AnyTarget,
-  { call, ...request }: WorkerCall<PendingSource> & Pick<ImportPlan, "isPublished">,
+  { call, ...request }: WorkerCall<PendingSource>,
   settings: ImportSettings,
   onStart?: (running: Import) => void,
 ): Promise<Imported & { readonly throughput: Throughput | undefined }> {

@@ -89,8 +89,8 @@ describe("decant convert", () => {
   it("prints only warnings with -q, and takes -f vhd for vpc", async () => {
     const vhd = await inFolder("vpc/fixed.vhd", (image) => ["-q", "-f", "vhd", image, "null:"]);
     assert.deepEqual([vhd.status, vhd.stdout, vhd.stderr], [0, "", ""]);
-    const warned = await inFolder("vpc/fixed.vhd", (image) => ["-q", "--size=1G", image, "null:"]);
-    assert.match(warned.stderr, /^decant: warning: .*\[SIZE_IS_DECIMAL\]\n$/);
+    const warned = await inFolder("vpc/fixed.vhd", (image) => ["-q", "--digest", "-O", "qcow2", image, `${image}.out`]);
+    assert.match(warned.stderr, /^decant: warning: .*\[DIGEST_NOT_OF_TARGET\]\n$/);
   });
 
   const toDisk =

@@ -130,14 +130,56 @@ describe("ifChanged", () => {
       await assert.rejects(run(options, `${url}-2`), { code: "SOURCE_CHECKSUM" });
     }));
 
-  for (const query of ["sv=1&sig=N&jwt=N", "md5=N&expires=9999999999N", "token=N"])
+  for (const query of [
+    "sv=1&sig=N&jwt=N",
+    "md5=N&expires=9999999999N",
+    "token=N",
+    "viasf=1&fid=N&e=9999999999N&st=N",
+    "x-oss-signature=N&x-oss-credential=N&x-oss-security-token=N",
+    "OSSAccessKeyId=N&Signature=N&security-token=N",
+  ])
     it(`ignores the signature ${query} of a redirect`, () =>
-      withJob(async ({ run, skips, served }) => {
+      withJob(async ({ run, skips, served, server }) => {
         const signed = (number) => ({ status: 302, headers: { location: `/blob?${query.replaceAll("N", number)}` } });
         served.fault = (number, request) => (request.url === "/disk" ? signed(number) : {});
         await run();
-        assert.equal(await skips(), true);
+        const before = server.requests.length;
+        assert.deepEqual([await skips(), server.requests.length - before], [true, 2]);
       }));
+
+  it("ignores a field of a redirect that differs between two requests, but not one that stays", () =>
+    withJob(async ({ run, skips, served }) => {
+      const redirect = (rest) => {
+        const location = () => `/blob?ts=${Math.floor(Date.now() / 1000)}&id=${Math.random()}${rest}`;
+        served.fault = (_, { url }) => (url === "/disk" ? { status: 302, headers: { location: location() } } : {});
+      };
+      redirect("&build=1");
+      await run();
+      assert.deepEqual([await skips(), await skips()], [true, true]);
+      for (const rest of ["&build=2", ""]) {
+        redirect(rest);
+        assert.equal(await skips(), false, rest);
+      }
+      served.etag = '"2"';
+      assert.equal(await skips(), false);
+    }));
+
+  it("takes the listed checksum of the unpacked file as the version", () =>
+    withJob(
+      async ({ run, skips, folder, url, holds }) => {
+        fs.writeFileSync(`${folder}/SUMS`, `${hash("sha256", OLD)}  disk\n`);
+        const job = [{ checksumFile: `${folder}/SUMS` }, `${url}.gz`];
+        await run(...job);
+        assert.deepEqual([holds(OLD), await skips(...job)], [true, true]);
+      },
+      { bytes: gzipSync(OLD), etag: undefined, lastModified: undefined },
+    ));
+
+  it("writes an empty file", () =>
+    withJob(async ({ skips, out }) => {
+      fs.writeFileSync(out, "");
+      assert.deepEqual([await skips(), await skips()], [false, true]);
+    }));
 
   for (const outputFormat of ["raw", "qcow2"]) {
     it(`verifies an unchanged ${outputFormat}, and keeps one that differs`, () =>
@@ -186,13 +228,16 @@ describe("ifChanged", () => {
     }),
   );
 
-  it("keeps a file beside an image that the user may not read", { skip: requireNamespaces() }, () =>
+  it("keeps a file beside a later image that the user may not read", { skip: requireNamespaces() }, () =>
     withJob(async ({ served, url, folder, holds }) => {
       fs.chownSync(folder, NOBODY, NOBODY);
       const run = () => runDecantAs(NOBODY, ["convert", "--if-changed", url, "out"], { cwd: folder });
       for (const name of ["vm.qcow2", "password"]) fs.writeFileSync(`${folder}/${name}`, "private", { mode: 0o600 });
       fs.mkdirSync(`${folder}/directory.img`, 0o700);
+      fs.writeFileSync(`${folder}/older.qcow2`, "private", { mode: 0o600 });
+      fs.utimesSync(`${folder}/older.qcow2`, 1e9, 1e9);
       assert.equal((await run()).status, 0);
+      fs.appendFileSync(`${folder}/vm.qcow2`, "written");
       Object.assign(served, { bytes: NEW, etag: '"2"' });
       assert.match((await run()).stderr, /"vm\.qcow2" cannot be read, and may have it as its parent/);
       assert.ok(holds(OLD));

@@ -175,14 +175,14 @@ describe("a VMDK", { skip }, () => {
     }));
 
   for (const options of [SPARSE, VMDK])
-  it(`names its own file as ${options.formatOptions.subformat ?? "the default"}, unless a reader would take the name for syntax`, () =>
-    inFolder(async (at) => {
-      put(at("raw"), DISK);
-      for (const name of ["my disk.vmdk", "größe.vmdk", 'a"b', "a\nRW 1 FLAT x", "parentFileNameHint__x"]) {
-        const file = await written(at("raw"), at(name), options);
-        const [, stated] = /SPARSE "(.*)"\n/.exec(file.toString("utf8", 512, 2 * KIB));
-        assert.equal(stated, name.endsWith(".vmdk") ? name : "disk.vmdk");
-        assert.equal(assertHolds(at(name), { name: "vmdk" }, at("raw"), DISK.length)["backing-filename"], undefined);
-      }
-    }));
+    it(`names its own file as ${options.formatOptions.subformat ?? "the default"}, unless a reader would take the name for syntax`, () =>
+      inFolder(async (at) => {
+        put(at("raw"), DISK);
+        for (const name of ["my disk.vmdk", "größe.vmdk", 'a"b', "a\nRW 1 FLAT x", "parentFileNameHint__x"]) {
+          const file = await written(at("raw"), at(name), options);
+          const [, stated] = /SPARSE "(.*)"\n/.exec(file.toString("utf8", 512, 2 * KIB));
+          assert.equal(stated, name.endsWith(".vmdk") ? name : "disk.vmdk");
+          assert.equal(assertHolds(at(name), { name: "vmdk" }, at("raw"), DISK.length)["backing-filename"], undefined);
+        }
+      }));
 });

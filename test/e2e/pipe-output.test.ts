@@ -64,18 +64,19 @@ function shell(line, cwd) {
 }
 
 describe("a stream as the target", { skip: requireTools("qemu-img", "qemu-io") }, () => {
-  for (const { title, options } of OUTPUTS.filter(({ format }) => format.layout.kind !== "table")) {
+  for (const { format, title, options } of OUTPUTS.filter((one) => one.format.layout.kind !== "table")) {
     it(`gets the same ${title} as a file does, from any source, and is ended`, () =>
       inFolder(async (put, folder) => {
         const image = imageOf(DISK, "qcow2", ["-c"]);
         const grown = { ...options, size: "7Mi" };
-        // A UUID depends on the target's name.
-        await convert(put("image", image), `${folder}/-`, grown);
+        // A UUID and a VMDK's descriptor depend on the target's name.
+        const file = `${folder}/${format.name === "vmdk" ? "disk.vmdk" : "-"}`;
+        await convert(put("image", image), file, grown);
         await withServer({ bytes: image, etag: '"1"' }, async ({ origin }) => {
           for (const source of [`${folder}/image`, put("gz", gzipSync(DISK)), `${origin}/image`]) {
             const { outcome, bytes, isEnded } = await piped(source, grown);
             assert.deepEqual([outcome.target, isEnded], ["-", true], outcome.message);
-            assert.ok(bytes.equals(fs.readFileSync(`${folder}/-`)), source);
+            assert.ok(bytes.equals(fs.readFileSync(file)), source);
           }
         });
       }));
@@ -245,25 +246,49 @@ describe("- as the target", () => {
     }));
 
   for (const redirection of ["2>&1 | cat > out", "> out 2>&1", "> out 2> out"]) {
-    it(`gets no message with ${redirection}`, { skip: requireTools("setsid") }, () =>
-      inFolder((put, folder) => {
-        put("raw", DISK);
-        const run = (flags) => shell(`setsid -w "$NODE" "$ENTRY" convert ${flags} raw - ${redirection}`, folder).status;
-        assert.equal(run("--progress json --json --verbose"), 0);
-        assert.ok(fs.readFileSync(`${folder}/out`).equals(DISK));
-        assert.equal(run(`--checksum ${"1".repeat(64)}`), 6);
-        assert.equal(fs.statSync(`${folder}/out`).size, 0);
-      }),
+    it(
+      `gets a message with ${redirection} only in the place of the disk`,
+      { skip: requireTools("setsid", "qemu-img") },
+      () =>
+        inFolder((put, folder) => {
+          put("raw", DISK);
+          const run = (flags) =>
+            shell(`setsid -w "$NODE" "$ENTRY" convert ${flags} raw - ${redirection}`, folder).status;
+          assert.equal(run("--progress json --json --verbose"), 0);
+          assert.ok(fs.readFileSync(`${folder}/out`).equals(DISK));
+          assert.equal(run(`--checksum ${"1".repeat(64)}`), 6);
+          assert.match(
+            fs.readFileSync(`${folder}/out`, "utf8"),
+            /^decant: the source's sha256 .*\[SOURCE_CHECKSUM]\n$/,
+          );
+          const image = Buffer.from(imageOf(Buffer.alloc(40 * MIB, noise(1, 999)), "qcow2", ["-c"]));
+          put("raw", image.fill(0xff, image.length - 20_000));
+          assert.equal(run(""), 3);
+          const begun = fs.readFileSync(`${folder}/out`);
+          assert.ok(begun.length > 0 && !begun.includes("decant:"));
+        }),
     );
   }
+
+  it("does not take its log for the next piece of a redirected standard input", () =>
+    inFolder((put, folder) => {
+      put("raw", noise(1, MIB));
+      for (const source of ["-", "/dev/fd/0"]) {
+        assert.equal(shell(`"$NODE" "$ENTRY" convert -q ${source} null: < raw > log 2>&1`, folder).status, 0);
+        assert.equal(fs.readFileSync(`${folder}/log`, "utf8"), "");
+      }
+      put("raw", imageOf(noise(1, MIB), "qcow2").subarray(0, MIB));
+      shell(`"$NODE" "$ENTRY" convert -q - null: < raw > log 2>&1`, folder);
+      assert.doesNotMatch(fs.readFileSync(`${folder}/log`, "utf8"), /piece/);
+    }));
 
   it("shows only warnings and errors on the terminal under nohup", { skip: requireTools("script") }, () =>
     inFolder((_, folder) => {
       const run = (source) =>
         shell(`script -qec 'nohup "$NODE" "$ENTRY" convert ${source} - > out' /dev/null < /dev/null`, folder);
-      const { status, stdout } = run("blank:1024k");
+      const { status, stdout } = run("-o nocow=on blank:1000k");
       assert.equal(status, 0);
-      assert.match(stdout.toString(), /SIZE_IS_DECIMAL]\s*$/);
+      assert.match(stdout.toString(), /TARGET_NOTE]\s*$/);
       assert.doesNotMatch(stdout.toString(), /disk from/);
       assert.ok(fs.readFileSync(`${folder}/out`).equals(Buffer.alloc(1_024_000)));
       assert.match(run("missing").stdout.toString(), /SOURCE_NOT_FOUND/);

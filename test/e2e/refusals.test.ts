@@ -12,7 +12,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { convert, convertAllDisks, inspect } from "../../importer/index.ts";
 import { inputBuilder, partitionedDisk, skip as skipTools } from "../inputs/input-builder.ts";
-import { buildImage, buildLayer, file as layerFile, ociArchive } from "../support/builders/container-image.ts";
 import { noise } from "../support/builders/noise.ts";
 import { buildOva } from "../support/builders/ova.ts";
 import { buildTar } from "../support/builders/tar.ts";
@@ -78,8 +77,9 @@ describe("a disk's length", { skip }, () => {
       String.raw`table '5M,8M\n1M,4M\n'; dd if=noise of=d bs=1M seek=1 conv=notrunc; head -c 3M d`,
       CUT,
     ],
-    ["lacks the last partition of a GPT", `${gpt("L")}; head -c 5M d`],
-    ["has only the boot partition of a GPT", `${gpt("U")}; head -c 5M d`, CUT],
+    ["lacks the last partition of a GPT", `${gpt("L")}; head -c 5M d`, CUT],
+    ["ends with the last filesystem of a GPT", `${gpt("L")}; ext4 5 4; head -c 9M d`],
+    ["has only a boot partition", String.raw`table '1M,4M,U\n5M,20M\n'; ext4 1 4; head -c 5M d`, CUT],
     ["ends with the filesystem of a logical partition", `${LOGICAL}; head -c 15M d`],
     [
       "ends with the table of an empty logical partition",
@@ -107,6 +107,7 @@ describe("a disk's length", { skip }, () => {
     ["lacks the table of a logical partition", `${LOGICAL}; head -c 10M d`, CUT],
     ["cuts an ISO", "xorriso -as mkisofs -quiet -o d tree; head -c 512K d", CUT],
     ["cuts the end of an ISO without a run-out", "xorriso -as mkisofs -quiet -no-pad -o d tree; head -c -100K d", CUT],
+    ["lacks two sectors more than an ISO's run-out", "xorriso -as mkisofs -quiet -o d tree; head -c -304K d", CUT],
     ["cuts a squashfs", "mksquashfs tree d -quiet -no-progress; head -c 512K d", CUT],
     ["cuts an EROFS", "mkfs.erofs --quiet d tree; head -c 512K d", CUT],
     ["is that of an EROFS", "mkfs.erofs --quiet d tree; cat d"],
@@ -153,6 +154,33 @@ describe("a disk's length", { skip }, () => {
   }
 });
 
+describe("a volume that states its size", { skip: skip || requireTools("makefs", "mkfs.minix", "veritysetup") }, () => {
+  // pvcreate needs a block device, so this is its label for 2 MiB.
+  const LVM = String.raw`truncate -s 2M d; put 512 'LABELONE\1'; put 532 ' \0\0\0LVM2 001'; put 578 ' '; mv d v`;
+  for (const [name, line] of [
+    ["LVM", LVM],
+    ["UFS1", "makefs -t ffs -s 2m v tree"],
+    ["UFS2", "makefs -t ffs -o version=2 -s 2m v tree"],
+    ["big-endian UFS2", "makefs -t ffs -B be -o version=2 -s 2m v tree"],
+    ["Minix 3", "truncate -s 2M v; mkfs.minix -3 v"],
+    ["verity with SHA-1", "truncate -s 65M data; veritysetup format --hash sha1 data v"],
+    ["verity with SHA-512", "truncate -s 9M data; veritysetup format --hash sha512 --hash-block-size 512 data v"],
+  ]) {
+    it(`is accepted whole and refused without its last sector, also in a last partition: ${name}`, async () => {
+      const file = make(`${line}; ${gpt("L")}; head -c 5M d | cat - v > card`);
+      for (const whole of ["v", "card"].map((one) => beside(file, one))) {
+        assert.equal(await refusalOf(whole, "null:", { strict: true }), undefined, whole);
+        fs.truncateSync(whole, fs.statSync(whole).size - 512);
+        fs.utimesSync(whole, 1e9, 1e9);
+        assert.equal(await refusalOf(whole, "null:"), CUT, whole);
+      }
+    });
+  }
+
+  it("is not seen in noise with the two bytes of Minix's magic", async () =>
+    assert.equal(await refusalOf(make("cp noise d; put 1048 ZM; mv d out"), "null:", { strict: true }), undefined));
+});
+
 describe("a disk that its maker may have meant to be short or odd", { skip }, () => {
   const ISO = "xorriso -as mkisofs -quiet -o d tree";
   const PROGRAM = String.raw`head -c 510 /dev/zero | tr '\0' x; printf 'U\252'`;
@@ -167,6 +195,10 @@ describe("a disk that its maker may have meant to be short or odd", { skip }, ()
     ["ends in the last partition of a GPT", `${gpt("U")}; head -c 6M d`],
     ["ends with a swap header", `${TWO}; put 5246966 SWAPSPACE2; head -c 5124K d`],
     ["lacks an ISO's run-out", `${ISO}; head -c -300K d`],
+    [
+      "lacks Nero's longer run-out",
+      "xorriso -outdev d -padding 302k -padding included -map tree / >&2; head -c -302K d",
+    ],
     ["lacks a part of an ISO's run-out", `${ISO}; head -c -4K d`],
     ["is a boot sector and a kernel", `${PROGRAM}; head -c 100001 noise`, SHIFTED],
   ]) {
@@ -211,26 +243,11 @@ describe("a disk that its maker may have meant to be short or odd", { skip }, ()
     [SHIFTED, "(cat noise; echo) > out"],
     ["SOURCE_UNFINISHED", "cp disk.img out; touch out.aria2"],
   ]) {
-    it(`has ${code} only as a warning if it matches the user's checksum`, async () => {
+    it(`is refused with ${code} although it matches the user's checksum`, async () => {
       const file = make(line);
-      const checksum = hash("sha256", fs.readFileSync(file));
-      assert.equal(await refusalOf(file, "null:"), code);
-      assert.equal((await convert(file, "null:", { checksum })).warnings[0].code, code);
-      assert.equal(await refusalOf(file, "null:", { checksum, strict: true }), code);
-      await assert.rejects(convert(file, "null:", { checksum: "0".repeat(64) }), { code: "SOURCE_CHECKSUM" });
+      assert.equal(await refusalOf(file, "null:", { checksum: hash("sha256", fs.readFileSync(file)) }), code);
     });
   }
-
-  it("is refused despite its checksum if it is named like a first piece", async () => {
-    const bytes = disk.subarray(0, 32 * 1024);
-    await withServer({ bytes }, async ({ origin }) => {
-      const options = { checksum: hash("sha256", bytes) };
-      for (const name of ["disk.img.001", "d-01", "d.img.1", "d_00.img", "d.1of3", "d-f001.vmdk"])
-        assert.equal(await refusalOf(`${origin}/${name}`, "null:", options), CUT, name);
-      for (const name of ["disk-1.0.1.img", "card-2027-01-01.img", "disk1.img", "os-20300.img"])
-        assert.equal(await refusalOf(`${origin}/${name}`, "null:", options), undefined, name);
-    });
-  });
 });
 
 describe("a downloader's state file", { skip }, () => {
@@ -314,12 +331,18 @@ describe("one of several candidates", { skip }, () => {
     });
   }
 
-  it("is a newer parent that only its name identifies", async () => {
+  it("is a parent that only its name identifies, and that is newer than copying explains", async () => {
     const top = make("qemu-img create -qf qcow2 -u -F raw -b /gone/disk.img out 4M");
     const options = { followDir: path.dirname(top) };
     fs.utimesSync(beside(top, "disk.img"), 1e9, 1e9);
     assert.equal(await refusalOf(top, "null:", options), undefined);
-    fs.utimesSync(top, 9e8, 9e8);
+    fs.utimesSync(top, 1e9 - 3602, 1e9 - 3602);
+    assert.equal(await refusalOf(top, "null:", options), undefined);
+    assert.equal(
+      await refusalOf(top, "null:", { ...options, strict: true, accept: "PARENT_NOT_VERIFIED" }),
+      "PARENT_MODIFIED",
+    );
+    fs.utimesSync(top, 1e9 - 3610, 1e9 - 3610);
     assert.equal(await refusalOf(top, "null:", options), "PARENT_MODIFIED");
   });
 
@@ -453,50 +476,6 @@ describe("strict mode", { skip }, () => {
     assert.equal(await refusalOf(pack("tar cf out *.ovf d.img"), "null:", { strict: true }), "OVA_SIZE_DIFFERS");
     const listed = pack("sha256sum --tag d.img > vm.mf; tar cf out *.ovf vm.mf d.img");
     assert.equal(await refusalOf(listed, "null:", { strict: true }), undefined);
-  });
-});
-
-describe("a new file", { skip }, () => {
-  for (const [line, mode] of [
-    ["chmod 600 out", 0o600],
-    ["chmod 440 out", 0o640],
-    ["chmod 444 out", 0o644],
-    ...(process.getuid() === 0
-      ? [
-          ["chmod 640 out; chgrp 1 out", 0o600],
-          ["chgrp 1 out", 0o644],
-        ]
-      : []),
-    ["chmod 600 base", 0o600],
-  ]) {
-    it(`has mode ${mode.toString(8)} after ${line}`, async (t) => {
-      const umask = process.umask(0o022);
-      t.after(() => process.umask(umask));
-      const file = make(`image qcow2 base; qemu-img create -qf qcow2 -F qcow2 -b base out; ${line}`);
-      await convert(file, beside(file, "disk"), { follow: true });
-      assert.equal(fs.statSync(beside(file, "disk")).mode & 0o777, mode);
-    });
-  }
-
-  it("of a private later piece is private", async () => {
-    const file = make("split -dn 2 disk.img d.; chmod 600 d.01");
-    await convert(beside(file, "d.00"), file, { join: true });
-    assert.equal(fs.statSync(file).mode & 0o077, 0);
-  });
-
-  it("of a private OCI archive is private", async () => {
-    const file = make("chmod 600 out", {
-      out: ociArchive(buildImage([buildLayer([layerFile("disk/a", disk)])])),
-    });
-    await convert(`oci-archive:${file}`, beside(file, "disk"));
-    assert.equal(fs.statSync(beside(file, "disk")).mode & 0o077, 0);
-  });
-
-  it("of a private OVA is private", async () => {
-    const ova = buildOva({ disks: [{ name: "d.img", content: disk, capacity: disk.length }] });
-    const file = make("chmod 600 out", { out: ova });
-    const { disks } = await convertAllDisks(file, beside(file, "vm"));
-    assert.equal(fs.statSync(disks[0].target).mode & 0o077, 0);
   });
 });
 

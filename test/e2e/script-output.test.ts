@@ -6,7 +6,6 @@ import { execSync } from "node:child_process";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { MIB } from "../../formats/helpers/bytes.ts";
-import { errorText } from "../../importer/contract/outcome.ts";
 import { convert, inspect } from "../../importer/index.ts";
 import { findChecksum, parseChecksumList } from "../../importer/io/checksum-list.ts";
 import { noise } from "../support/builders/noise.ts";
@@ -90,12 +89,17 @@ describe("a local tar.gz with a large file before its disk", { skip }, () => {
 });
 
 describe("a blank disk", () => {
-  it("warns of a decimal size", async () => {
-    const { warnings, notes } = await convert("blank:10G", "null:");
-    const [{ code, message }] = [...warnings, ...notes];
-    assert.equal(code, "SIZE_IS_DECIMAL");
-    assert.match(message, /write 10Gi/);
-    assert.deepEqual((await convert("blank:10Gi", "null:")).warnings, []);
+  it("takes a size as qemu-img does, and so does the option size", async () => {
+    for (const [source, size, expected] of [
+      ["blank:1G", undefined, 2 ** 30],
+      ["blank:1Mi", "1G", 2 ** 30],
+      ["blank:1Mi", "+512k", 1.5 * 2 ** 20],
+      ["blank:1Mi", "1GB", 1e9],
+      ["blank:1Mi", "0x2001fE", 2 ** 21 + 512],
+    ]) {
+      const result = await convert(source, "null:", { size });
+      assert.deepEqual([result.size, result.warnings], [expected, []]);
+    }
   });
 });
 
@@ -121,17 +125,19 @@ describe("the library's errors", () => {
 describe("the checksum list of a URL", () => {
   const [A, B] = ["a".repeat(64), "b".repeat(64)];
   const find = (list, path) => findChecksum(parseChecksumList(list), path, "SUMS", true).hex;
-  const advises = (pattern) => (error) => pattern.test(errorText(error));
 
   it("is searched for NAME if the link ends in NAME/download, unless it has a file of that name", () => {
     assert.equal(find(`${A}  disk.img\n${B}  other`, "/files/disk.img/download"), A);
     assert.equal(find(`${A}  disk.img\n${B}  download`, "/files/disk.img/download"), B);
   });
 
-  it("is refused with a pipe for a URL if it has only the unpacked file, also for an alias", () => {
+  it("may have only the unpacked file, also for an alias", () => {
     for (const name of ["os-latest.img", "os-build7.img"])
-      assert.throws(() => find(`${A}  ${name}`, "/os-latest.img.xz"), advises(/curl -fL URL \| xz -dc \| decant/));
-    assert.throws(() => find(`${A}  os.img`, "/os.img.zip"), advises(/-o packed.zip URL && unzip -p packed.zip/));
+      assert.equal(
+        findChecksum(parseChecksumList(`${A}  ${name}`), "/os-latest.img.xz", "SUMS", true).isUnpacked,
+        true,
+      );
+    assert.equal(find(`${A}  os.img\n${B}  os.img.xz`, "/os.img.xz"), B);
     assert.equal(find(`${A}  os-build7.img.xz`, "/os-latest.img.xz"), A);
   });
 });

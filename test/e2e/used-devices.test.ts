@@ -16,8 +16,8 @@ import { dataOn } from "../../importer/worker/volume/used-volume.ts";
 import { partitionedDisk } from "../inputs/input-builder.ts";
 import { noise } from "../support/builders/noise.ts";
 import { DECANT_ENTRY, ROOT, runDecant } from "../support/process/run-decant.ts";
-import { withLoopDevice } from "../support/system/loop-device.ts";
-import { requireFilesystem, requireLoopDevices, requireTools } from "../support/tools.ts";
+import { addPartition, withLoopDevice } from "../support/system/loop-device.ts";
+import { requireFilesystem, requireLoopDevices, requireNamespaces, requireTools } from "../support/tools.ts";
 
 const MIB = 1 << 20;
 const skip = requireLoopDevices() || requireTools("mke2fs", "fdisk", "qemu-img");
@@ -60,6 +60,62 @@ describe("a mounted source", { skip }, () => {
   }
 });
 
+describe("a source that is mounted in another namespace", { skip: skip || requireNamespaces() }, () => {
+  /** Mounts `device` where this process cannot see it, while `body` runs. */
+  async function whileMounted(device, body) {
+    const script = `mount ${device} /mnt && echo && read line; umount /mnt`;
+    const host = spawn("unshare", ["-m", "sh", "-c", script], { stdio: ["pipe", "pipe", "inherit"] });
+    await once(host.stdout, "data");
+    await body().finally(() => once(host.stdin.end("\n") && host, "close"));
+  }
+
+  it("is refused as a device, as its disk and as its file, unless it is shared or a read-only device", () =>
+    withLoopDevice({ size: 32 * MIB, fill: "zeros" }, async (disk, backing) => {
+      const [partition, idle] = [1, 2].map((number) => addPartition(disk, number, 8 * number * MIB, 8 * MIB));
+      execSync(`mke2fs -qF ${partition}`);
+      await whileMounted(partition, async () => {
+        for (const source of [partition, disk, backing])
+          await assert.rejects(convert(source, "null:"), { message: /cannot see.*\[SOURCE_IN_USE]$/ }, source);
+        await convert(disk, "null:", { forceShare: true });
+        await convert(idle, "null:");
+      });
+      execSync(`blockdev --setro ${partition}`);
+      await whileMounted(`-r ${partition}`, () => convert(disk, "null:"));
+    }));
+});
+
+describe("the superblock of an old RAID array at a device's end", { skip }, () => {
+  /** Metadata 1.0 of a member that begins at `start`. @returns the offset of its magic */
+  function putSuperblock(device, start) {
+    const [at, block] = [OLD.length - 8192, Buffer.alloc(4096)];
+    block.writeUInt32LE(0xa92b_4efc);
+    block.writeUInt32LE(1, 4);
+    block.writeUInt32LE((at - start) / 512, 144);
+    block.writeUInt32LE((0xa92b_4efc + 1 + (at - start) / 512) % 2 ** 32, 216);
+    fs.writeFileSync(device, Buffer.from(OLD).fill(block, at, at + block.length));
+    return at;
+  }
+
+  for (const [whose, start] of [
+    ["the device's, loses only its magic", 0],
+    ["a partition's, stays", 8 * MIB],
+  ]) {
+    it(`if it is ${whose}`, () =>
+      withOldBytes(async (device, image) => {
+        const at = putSuperblock(device, start);
+        const expected = fs.readFileSync(device).fill(0, at, start === 0 ? at + 4 : at);
+        await convert(image, device, { force: true });
+        assert.ok(
+          fs
+            .readFileSync(device)
+            .subarray(2 * MIB)
+            .equals(expected.subarray(2 * MIB)),
+        );
+        assert.equal(execSync(`blkid -p -o value -s TYPE ${device}`, { encoding: "utf8" }), "");
+      }));
+  }
+});
+
 describe("a device", { skip }, () => {
   for (const [what, line] of [
     ["partition table", "echo 1M,4M | sfdisk -q --no-reread --no-tell-kernel $D"],
@@ -95,7 +151,12 @@ describe("a device", { skip }, () => {
       line: "yes | head -c 3M > $I.raw; qemu-img convert -O vdi $I.raw $I; truncate -s -1M $I",
       error: /outside the file \(\w+\)$/,
     },
-    { what: "raw disk with a checksum", options: { checksum: WRONG_SUM }, error: /sha256 is \w+, not 1+$/ },
+    {
+      what: "raw disk with a checksum",
+      line: "head -c 32K /dev/zero > $I",
+      options: { checksum: WRONG_SUM },
+      error: /sha256 is \w+, not 1+$/,
+    },
   ]) {
     it(`is not touched for a local ${what} that is cut`, () =>
       withOldBytes(async (device, image) => {
@@ -104,6 +165,17 @@ describe("a device", { skip }, () => {
         assert.ok(fs.readFileSync(device).equals(OLD));
       }));
   }
+
+  it("is not touched for a local file whose listed checksum of the unpacked file differs", () =>
+    withOldBytes(async (device, image) => {
+      execSync(`gzip -k ${image}; echo ${"1".repeat(64)} image > ${image}.sum`);
+      const run = () => convert(`${image}.gz`, device, { force: true, checksumFile: `${image}.sum` });
+      await assert.rejects(run(), { code: "SOURCE_CHECKSUM" });
+      assert.ok(fs.readFileSync(device).equals(OLD));
+      execSync(`sha256sum ${image} > ${image}.sum`);
+      await run();
+      assert.equal(fs.readFileSync(device).indexOf(fs.readFileSync(image)), 0);
+    }));
 
   it("that a failed import has overwritten is named in its error", () =>
     withOldBytes((device) =>

@@ -9,7 +9,7 @@ import { describe, it } from "node:test";
 import { ROOT } from "../support/process/run-decant.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
-import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { requireLoopDevices } from "../support/tools.ts";
 import { DISK } from "./cases.ts";
 
 /** Gives `use` a shell in a directory that has disk.img. */
@@ -23,36 +23,6 @@ async function withShell(use): Promise<void> {
 
 const descriptor = (type: string, extent: string) =>
   `printf '%s\\n' '# Disk DescriptorFile' version=1 CID=1 'createType="${type}"' 'RW ${DISK.length / 512} ${extent}' > d.vmdk`;
-
-describe("a checksum list with only the unpacked file", () => {
-  for (const [suffix, tool, pack] of [
-    ["gz", "gzip", "gzip -k disk.img"],
-    ["bz2", "bzip2", "bzip2 -k disk.img"],
-    ["xz", "xz", "xz -0k disk.img"],
-    ["lzma", "xz", "xz -0kF lzma disk.img"],
-    ["zst", "zstd", "zstd disk.img"],
-    ["lz4", "lz4", "lz4 disk.img disk.img.lz4"],
-    ["zip", "unzip", "7zz a disk.img.zip disk.img other"],
-    ["7z", "7zz", "7zz a disk.img.7z disk.img other"],
-  ]) {
-    it(`advises a pipe that works for .${suffix}`, { skip: requireTools(tool, pack.split(" ")[0]) }, async () => {
-      await withShell((sh) => {
-        const refused = sh(
-          `echo a > other; ${pack}; sha256sum other disk.img > SUMS; decant convert --checksum SUMS disk.img.${suffix} out`,
-        );
-        const [, pipe] = /only for the unpacked file "disk.img"\. Unpack it in a pipe: (.* TARGET)/.exec(
-          refused.stderr,
-        );
-        const line = pipe
-          .replace("FILE", `disk.img.${suffix}`)
-          .replace("MEMBER", "disk.img")
-          .replace("TARGET", "out")
-          .replace(/^7z /, "7zz ");
-        assert.equal(sh(`${line}; cmp disk.img out`).status, 0, line);
-      });
-    });
-  }
-});
 
 describe("a VMDK of a physical disk", () => {
   for (const [type, device] of [

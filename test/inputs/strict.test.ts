@@ -42,10 +42,10 @@ async function assertOnlyStrictFails(code: string, source: string) {
 describe("--strict", () => {
   it("lets warnings about the options pass", async () => {
     const source = make("gzip < disk.img > out");
-    const { warnings } = await convert(source, `${source}.raw`, { size: "1M", reflink: true, strict: true });
+    const { warnings } = await convert(source, `${source}.raw`, { reflink: true, strict: true });
     assert.deepEqual(
       warnings.map(({ code }) => code),
-      ["SIZE_IS_DECIMAL", "TARGET_NOTE"],
+      ["TARGET_NOTE"],
     );
   });
 

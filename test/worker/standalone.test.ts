@@ -2,6 +2,7 @@
  * decant import --standalone, with none of the variables that a controller sets.
  */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import http from "node:http";
@@ -9,6 +10,7 @@ import { once } from "node:events";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { MIB } from "../../formats/helpers/bytes.ts";
+import { readOrEmpty } from "../../importer/system/kernel-files.ts";
 import { noise } from "../support/builders/noise.ts";
 import { dataFirst } from "../support/builders/qcow2.ts";
 import { buildTar } from "../support/builders/tar.ts";
@@ -366,3 +368,37 @@ describe("a worker without --standalone", () => {
         assert.equal((await runWorker(workerPlace(folder), { args: [flag] })).status, 2);
     }));
 });
+
+it("a standalone worker listens only in a pod, or if it is given a port", () =>
+  withJob("filesystem", async ({ start }) => {
+    for (const [env, expected] of [
+      [{}, false],
+      [{ DECANT_METRICS_PORT: "0" }, true],
+      [{ KUBERNETES_SERVICE_HOST: "127.0.0.1" }, true],
+    ]) {
+      const worker = start("half", { DECANT_METRICS_PORT: undefined, KUBERNETES_SERVICE_HOST: undefined, ...env });
+      await until(() => worker.log().includes('"Transfer"'));
+      // Another test may have the default port.
+      const listens = () => isListening(worker.child.pid) || worker.log().includes("cannot start the metrics server");
+      if (expected) await until(listens);
+      else await assert.rejects(until(listens, 2000));
+      worker.child.kill("SIGKILL");
+      await worker.ended;
+    }
+  }));
+
+function isListening(pid) {
+  const links = execFileSync("ls", ["-l", `/proc/${pid}/fd`], { encoding: "utf8" });
+  const rows = ["tcp", "tcp6"].flatMap((table) => readOrEmpty(`/proc/${pid}/net/${table}`).split("\n"));
+  return rows
+    .map((row) => row.trim().split(/ +/))
+    .some((row) => row[3] === "0A" && links.includes(`socket:[${row[9]}]`));
+}
+
+it("a standalone worker takes 2M as a Kubernetes quantity", () =>
+  withFolder(async (folder) => {
+    const place = workerPlace(folder);
+    const { log } = await runWorker(place, { args: ["--standalone", "blank:2M"] });
+    assert.match(log, /2M is decimal/);
+    assert.ok(fs.statSync(`${place.data}/disk.img`).size < 2 * MIB);
+  }));

@@ -4,7 +4,7 @@
  */
 import type { OvfDrive } from "../../../formats/archives/ovf-machine.ts";
 import { spillInto } from "../../engine/stream/spill-file.ts";
-import { ChecksummedStream, parseChecksum, withAlgorithm } from "../../io/checksum.ts";
+import { parseChecksum, SourceChecksum, withAlgorithm } from "../../io/checksum.ts";
 import { checkSource } from "../../processor/steps/complete.ts";
 import { capacityNotes } from "../../processor/warnings.ts";
 import { BLANK } from "../../sources/blank.ts";
@@ -64,13 +64,12 @@ export async function convertOva(
   const source = await reportWaits(opening, call, options.onProgress);
   const checksum = list?.checksumOf(pending, source.pieces) ?? stated;
   expectChanges(source, { hasChecksum: checksum !== undefined, canRestart: false });
-  const checksummed = checksum && new ChecksummedStream(source.stream(), checksum);
-  const reader = readerOf(source, call, options, output);
-  const members = reader.members(checksummed ?? source.stream());
+  const checksummed = checksum && new SourceChecksum(checksum);
+  const reader = readerOf(source, call, options, output, checksummed);
+  const members = reader.members(checksummed?.wrapStored(source.stream()) ?? source.stream());
   const next = async (): Promise<DiskMember | undefined> => (await orInterrupted(members.next(), call.signal)).value;
 
   const role = { followedBy: "other disks", reused: {} } as const;
-  const isPublished = checksum !== undefined;
   const written = new Map<OvfDrive, Written>();
   const convert = async (drive: OvfDrive, from: PendingSource, own?: ConvertOptions): Promise<Written> => {
     const { disks, cdroms } = reader.drives;
@@ -83,14 +82,7 @@ export async function convertOva(
     const [index, settings] = [(isCd ? cdroms : disks).indexOf(drive), { ...OF_ARCHIVE, ...own, ...(isCd && AS_ISO) }];
     const later = [...disks, ...cdroms].filter((other) => other !== drive && !written.has(other));
     const reservedSpace = later.reduce((sum, { capacity }) => sum + (capacity ?? Infinity), 0);
-    const hooks = {
-      role,
-      isPublished,
-      reservedSpace,
-      onTarget,
-      rateLimit: call.rateLimit,
-      sourceMode: call.sourceMode,
-    };
+    const hooks = { role, reservedSpace, onTarget, rateLimit: call.rateLimit, sourceMode: call.sourceMode };
     const { result: converted, scope } = await output.convert(index, isCd ? "cdrom" : "disk", from, settings, hooks);
     const { virtualSize: _, ...names } = listEntryOf(drive);
     const { virtualSize } = converted;
@@ -117,9 +109,9 @@ export async function convertOva(
     await convert(disk, `${BLANK}${disk.capacity}`, { format: undefined });
 
   const { signal } = call;
-  const checking = checkSource(source, checksummed, reader.wrappers, { strict, signal, doubt: "usual" });
+  const checking = checkSource(source, checksummed?.stream, reader.wrappers, { strict, signal, doubt: "usual" });
   call.warnings.scope().add(...(await orInterrupted(checking, signal)), ...reader.warnings);
-  call.warnings.check({ ...options, isPublished });
+  call.warnings.check(options);
   const targets = [...disks, ...cdroms].flatMap((drive) => written.get(drive)?.target ?? []);
   commit(targets, signal, ({ name }) => output.complete.push(name));
   const resultsOf = (drives: readonly OvfDrive[]): ConvertedDisk[] =>
@@ -144,6 +136,7 @@ function readerOf(
   { decoding, resources, signal }: Call,
   { configuration }: AllDisksOptions,
   output: DiskDirectory,
+  checksum: SourceChecksum | undefined,
 ): OvaReader {
   const yielder = new EventLoopYielder();
   const yieldTurn = async (): Promise<void> => {
@@ -159,6 +152,7 @@ function readerOf(
     decoding,
     openIndex: download?.openRandomAccess.bind(download),
     openSpill: () => spillInto(output.spillFolder),
+    wrapContent: checksum?.wrapContent,
   });
 }
 

@@ -2,7 +2,7 @@
  * Info: reads the source's first bytes, removes the wrappers, opens the image, and decides how to read it.
  */
 import { driveParser } from "../../io/drive-parser.ts";
-import { ChecksummedStream } from "../../io/checksum.ts";
+import { SourceChecksum } from "../../io/checksum.ts";
 import { spillInto } from "../../engine/stream/spill-file.ts";
 import { StreamCopier } from "../../engine/stream/copy-stream.ts";
 import { Slab } from "../../engine/jobs/slab.ts";
@@ -14,6 +14,7 @@ import { LayoutCheck } from "../layout.ts";
 import { canReadBack } from "../same-disk.ts";
 import { openSecondReading } from "../second-reading.ts";
 import { isBlank } from "../../sources/blank.ts";
+import { rawUnwrapping } from "../../sources/raw-unwrapping.ts";
 import type { Source } from "../../sources/source.ts";
 import { spillOrRestart } from "../../sources/restart-causes.ts";
 import { reopenOverlay } from "../overlays/overlay.ts";
@@ -75,7 +76,7 @@ function checkCapacity({ name, capacity }: Source, { virtualSize }: DiskImage): 
   );
 }
 
-function unwrapOptions({ options, source, target, activities }: Context<BaseTarget>): UnwrapOptions {
+export function unwrapOptions({ options, source, target, activities }: Context<BaseTarget>): UnwrapOptions {
   const isTree = !holdsDisk(target);
   return {
     decoders: options.decoders,
@@ -91,13 +92,14 @@ function unwrapOptions({ options, source, target, activities }: Context<BaseTarg
     unwrap: options.unwrap,
     isTree,
     resources: activities,
+    ...(options.unwrapsByName === true && rawUnwrapping(source, options)),
   };
 }
 
 export async function openInput(context: Context<BaseTarget>, unwrapping = unwrapOptions(context)): Promise<Input> {
   const { options, role, source, target, meter, activities, inputs } = context;
   let descriptor: Uint8Array | undefined;
-  let checksummed: ChecksummedStream | undefined;
+  const checksum = options.checksum && new SourceChecksum(options.checksum);
   const unwrapped = await unwrapSource(source, {
     ...unwrapping,
     // A checksum covers the stored bytes, so they must be read in order.
@@ -115,9 +117,9 @@ export async function openInput(context: Context<BaseTarget>, unwrapping = unwra
     onDescriptor: (xml) => (descriptor = xml),
     wrapStream(stream, length) {
       const counted = meter.countSource(activities.use(stream), length);
-      checksummed = options.checksum && new ChecksummedStream(counted, options.checksum);
-      return checksummed ?? counted;
+      return checksum?.wrapStored(counted) ?? counted;
     },
+    wrapContent: checksum?.wrapContent,
   });
   inputs.use(unwrapped.stream);
   context.warnings.scope().watch(() => unwrapped.warnings.all);
@@ -126,5 +128,5 @@ export async function openInput(context: Context<BaseTarget>, unwrapping = unwra
       remedy: "Check the download or command that produced it.",
     });
   }
-  return { unwrapped, checksummed, descriptor: () => descriptor };
+  return { unwrapped, checksummed: checksum?.stream, descriptor: () => descriptor };
 }

@@ -62,10 +62,9 @@ async function measure(worker: Worker, config: ImportRequest): Promise<number> {
   if (newest !== undefined)
     return (await probeOverlay(() => call.open(String(newest)), engine, signal, call.warnings)).virtualSize;
 
-  const isPublished = options.checksum !== undefined;
   // A volume of a cut disk's size would be too small for the corrected image.
   const found = (size: number): SizeFound => {
-    call.warnings.check({ ...options, isPublished });
+    call.warnings.check(options);
     return new SizeFound(size);
   };
   const policy = ({ size }: Source): Policy => ({
@@ -85,7 +84,6 @@ async function measure(worker: Worker, config: ImportRequest): Promise<number> {
     const { report } = await importSource(call, {
       source,
       options: { ...options, checksum: undefined },
-      isPublished,
       targetName: NULL_TARGET,
       openTarget: openNullTarget,
       policy,

@@ -60,9 +60,7 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
   removeLeftovers(paths, { keepsDisk: true, needed: config.imageSize });
   const settings = { ...worker, config, volume: probeVolume(kind, paths, config) };
   const openTarget = (): AnyTarget => openWorkerTarget(kind, worker, config);
-  // A client takes the checksum of whatever file it sends.
-  const upload = { call, source, options, isPublished: false };
-  const { report } = await importInto(openTarget, upload, settings).catch((error: unknown) =>
+  const { report } = await importInto(openTarget, { call, source, options }, settings).catch((error: unknown) =>
     explainScratch(error, worker),
   );
   syncDisk(diskPath(kind, paths, config), log);

@@ -79,7 +79,6 @@ describe("a checksum list", () => {
     for (const [text, file, message] of [
       ["<html>", "d", /contains no/],
       [`${A}  old-d\n${B}  e\n`, "d", /no checksum for "d", only for "old-d", "e"/],
-      [`${A}  d.img\n`, "d.img.gz", /no checksum for "d.img.gz", only for the unpacked file "d.img"/],
       [`${A}  a.img\n`, "b.img", /no checksum for "b.img", only for "a.img"/],
       [`${A}  d\n${B}  d\n`, "d", /different checksums/],
       [`${A}  a/d\n${B}  b/d\n`, "/c/d", /different checksums/],

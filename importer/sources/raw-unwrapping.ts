@@ -1,0 +1,34 @@
+/**
+ * What to unwrap of a source that the user has called raw. Its first bytes may be a guest's, so they must not decide.
+ */
+import { orUndefined } from "../../formats/helpers/or-undefined.ts";
+import { isNamedAsWrapped } from "../../formats/wrappers.ts";
+import { PIECE_SUFFIX } from "../io/checksum-list.ts";
+import { realPath } from "../system/os-path.ts";
+import type { UnwrapOptions } from "../unwrap/unwrap.ts";
+import { isLiveDisk } from "./source-facts.ts";
+import type { Source } from "./source.ts";
+import { isDescriptorPath } from "./standard-input.ts";
+
+type Asked = Pick<UnwrapOptions, "format" | "member">;
+
+export function rawUnwrapping(source: Source, { format, member }: Asked): Pick<UnwrapOptions, "unwrap" | "rawName"> {
+  const names = format === "raw" ? namesOf(source) : [];
+  if (names.length === 0) return {};
+  // Only an archive has members.
+  if (member !== undefined) return { rawName: ".tar" };
+  return isLiveDisk(source) ? { unwrap: false } : { rawName: names.find(isNamedAsWrapped) ?? "" };
+}
+
+/** The name as given, and after links or redirects. None for a stream or a container image. */
+function namesOf({ path, file, pieces, download }: Source): string[] {
+  if (download !== undefined) {
+    const { first, current } = download.file.location;
+    const suffix = download.isEncoded ? ".gz" : "";
+    // SourceForge's links end in NAME/download.
+    return [first, current].map(({ pathname }) => pathname.replace(/\/download$/, "") + suffix);
+  }
+  if (path === undefined || file === undefined || isDescriptorPath(path)) return [];
+  const names = [path, orUndefined(() => realPath(path)) ?? path];
+  return names.map((name) => (pieces === undefined ? name : name.replace(PIECE_SUFFIX, "")));
+}
