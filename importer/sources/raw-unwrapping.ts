@@ -21,8 +21,10 @@ export function rawUnwrapping(source: Source, { format, member }: Asked): Pick<U
 }
 
 /** The name as given, and after links or redirects. None for a stream or a container image. */
-function namesOf({ path, file, pieces, download }: Source): string[] {
-  if (download !== undefined) {
+function namesOf(source: Source): string[] {
+  const { path, file, pieces, download } = source;
+  // A hypervisor says itself how it sends a disk.
+  if (download !== undefined && !isLiveDisk(source)) {
     const { first, current } = download.file.location;
     const suffix = download.isEncoded ? ".gz" : "";
     // SourceForge's links end in NAME/download.

@@ -12,7 +12,7 @@ import { absolutePath, osPath, realPath } from "../system/os-path.ts";
 import { reportUnmet, type FileAttributes } from "./file/attributes.ts";
 import { refuseMissingDevice } from "./file/file-path-checks.ts";
 import { openFileTarget } from "./file/open-file.ts";
-import { targetExists } from "./file/publisher.ts";
+import { isPlaceholder, targetExists } from "./file/publisher.ts";
 import type { RecordOptions } from "./file/record.ts";
 import type { LayoutOptions } from "./formatted.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
@@ -142,7 +142,7 @@ function openRaw(name: string, options: TargetOptions): Owned<Target> {
       remedy: `For a pipe, use ${STDOUT_TARGET} and redirect standard output. To discard the output, use ${NULL_TARGET}`,
     });
   }
-  if (!force && stat.size > 0) throw targetExists(name);
+  if (!force && !isPlaceholder(name)) throw targetExists(name);
   return openFileTarget(name, realPath(name), {
     ...file,
     mode: stat.mode & PERMISSION_BITS,

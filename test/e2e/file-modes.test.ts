@@ -9,6 +9,7 @@ import { convert, convertAllDisks } from "../../importer/index.ts";
 import { inputBuilder, partitionedDisk, skip } from "../inputs/input-builder.ts";
 import { buildImage, buildLayer, file as layerFile, ociArchive } from "../support/builders/container-image.ts";
 import { buildOva } from "../support/builders/ova.ts";
+import { requireRoot } from "../support/tools.ts";
 
 const MIB = 1 << 20;
 const disk = partitionedDisk(4 * MIB);
@@ -22,6 +23,14 @@ describe("an empty target", { skip }, () => {
     const file = make("touch out; chmod 660 out");
     await convert(beside(file, "disk.img"), file);
     assert.deepEqual([fs.readFileSync(file).equals(disk), fs.statSync(file).mode & 0o777], [true, 0o660]);
+  });
+
+  it("of another user is written only in a directory that others cannot write", { skip: requireRoot() }, async () => {
+    const file = make("touch out; chown 1 out; chmod 1777 .");
+    await assert.rejects(convert(beside(file, "disk.img"), file), { code: "USAGE", message: /already exists/ });
+    fs.chmodSync(path.dirname(file), 0o755);
+    await convert(beside(file, "disk.img"), file);
+    assert.deepEqual([fs.statSync(file).size, fs.statSync(file).uid], [disk.length, 1]);
   });
 
   it("is kept if it gets data during the conversion", async () => {

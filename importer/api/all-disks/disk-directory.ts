@@ -8,7 +8,7 @@ import { asError, targetCall, UsageError, toCreationError } from "../../errors.t
 import { absolutePath, osPath } from "../../system/os-path.ts";
 import { isSameStorage } from "../../system/same-storage.ts";
 import { refuseMissingDevice } from "../../targets/file/file-path-checks.ts";
-import { isEmptyFile, targetExists } from "../../targets/file/publisher.ts";
+import { isPlaceholder, targetExists } from "../../targets/file/publisher.ts";
 import { leadsTo } from "../../targets/file/partial-file.ts";
 import { NULL_TARGET } from "../../targets/null.ts";
 import { chooseOutput } from "../../targets/output/output.ts";
@@ -124,7 +124,7 @@ export class DiskDirectory implements Disposable {
     const shared = inputs.find((input) => isSameStorage(input, file));
     if (shared !== undefined) throw new UsageError(`the target ${file} is the same as ${shared}, which is read`);
     if (!fs.statSync(osPath(file)).isFile()) throw new UsageError(`${file} exists and is not a regular file`);
-    if (this.#options.force !== true && !isEmptyFile(file)) throw targetExists(file);
+    if (this.#options.force !== true && !isPlaceholder(file)) throw targetExists(file);
   }
 
   /**

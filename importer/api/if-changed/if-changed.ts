@@ -11,7 +11,7 @@ import { sourceVersionOf } from "../../sources/source-version.ts";
 import type { Source } from "../../sources/source.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
-import { isEmptyFile } from "../../targets/file/publisher.ts";
+import { isPlaceholder } from "../../targets/file/publisher.ts";
 import { readRecord, type RecordOptions } from "../../targets/file/record.ts";
 import { NULL_TARGET } from "../../targets/null.ts";
 import type { Call, PendingSource } from "../call.ts";
@@ -65,7 +65,7 @@ export class IfChanged {
     this.#target = target;
     this.#options = options;
     this.#old = readRecord(target, loadKernel());
-    if (this.#old === undefined && options.force !== true && fs.existsSync(osPath(target)) && !isEmptyFile(target)) {
+    if (this.#old === undefined && options.force !== true && fs.existsSync(osPath(target)) && !isPlaceholder(target)) {
       const reason = advise`${OPTION.ifChanged} did not write it, or it was written since, as by a VM`;
       throw new UsageError([`${target} already exists, and `, reason], {
         remedy: advise`Move it away. If its contents may be lost, one run with ${OPTION.force} replaces it.`,

@@ -8,7 +8,7 @@ import { advise } from "../../../formats/remedy.ts";
 import { errnoName, TargetError, toTargetError, UsageError } from "../../errors.ts";
 import { OPTION } from "../../options.ts";
 import type { Kernel } from "../../system/kernel.ts";
-import { osPath } from "../../system/os-path.ts";
+import { osPath, realPath } from "../../system/os-path.ts";
 import type { Warnings } from "../../warnings.ts";
 import { syncFolder } from "../sync-folder.ts";
 import { lockReplaced } from "../target-locks.ts";
@@ -47,7 +47,7 @@ export class Publisher {
   /** Locks the existing file that the commit will replace, if any. @throws TargetError TARGET_BUSY */
   lockReplaced(): void {
     this.unlockReplaced();
-    if (this.#options.force || isEmptyFile(this.#file.finalPath))
+    if (this.#options.force || isPlaceholder(this.#file.finalPath))
       this.#replacedLock = lockReplaced(this.#file.finalPath, this.#file.name, this.#options.kernel, this.#warnings);
   }
 
@@ -72,7 +72,7 @@ export class Publisher {
       force && (record?.replacesOnlyRecorded !== true || readRecord(this.#file.finalPath, kernel) !== undefined);
     // The file is published by its name, so no slow call may come between this check and the rename.
     requireOwn();
-    if (replaces || isEmptyFile(this.#file.finalPath)) this.#replace();
+    if (replaces || isPlaceholder(this.#file.finalPath)) this.#replace();
     else this.#link();
   }
 
@@ -124,10 +124,14 @@ export class Publisher {
   }
 }
 
-/** Such a file, as from mktemp, has nothing to lose, so it is replaced without `force`. */
-export function isEmptyFile(name: string): boolean {
+/**
+ * An empty file, as from mktemp, has nothing to lose, so it is replaced without `force`. The disk gets that file's owner and
+ * mode, so another user's file does not count in a directory where others could have planted it.
+ */
+export function isPlaceholder(name: string): boolean {
   const stat = fs.statSync(osPath(name), { throwIfNoEntry: false });
-  return stat?.isFile() === true && stat.size === 0;
+  if (stat?.isFile() !== true || stat.size > 0) return false;
+  return stat.uid === process.geteuid?.() || (fs.statSync(osPath(path.dirname(realPath(name)))).mode & 0o022) === 0;
 }
 
 export function targetExists(name: string, cause?: unknown): UsageError {
