@@ -151,7 +151,7 @@ describe("docs/reference/errors.md", () => {
     };
     // An item of these codes may override its row.
     const overrides = {
-      refusal: ["PARENT_MODIFIED"],
+      refusal: ["PARENT_MODIFIED", "PARENT_NOT_VERIFIED"],
       "disk-warning": [
         "RAW_SHORTER_THAN_LAYOUT",
         "SOURCE_ENDS_IN_SECTOR",

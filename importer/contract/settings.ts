@@ -98,7 +98,7 @@ export const settings = {
     default: "60",
   },
   DECANT_OUTAGE_SECONDS: {
-    meaning: "seconds to keep retrying a server that becomes unavailable mid-transfer",
+    meaning: "seconds to keep retrying an unavailable server; if set, at the start too",
     default: "300",
   },
   DECANT_CONNECTIONS: {
