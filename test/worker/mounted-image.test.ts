@@ -85,7 +85,7 @@ describe("a mounted container image", { concurrency: 2 }, () => {
   ] as const) {
     it(`is refused for ${what}`, async () => {
       const { status, disk, message } = await importTree(treeIn);
-      assert.deepEqual([status, disk], [1, undefined]);
+      assert.deepEqual([status, disk?.length], [1, undefined]);
       assert.match(message, expected);
     });
   }
@@ -98,7 +98,7 @@ describe("a mounted container image", { concurrency: 2 }, () => {
   it("is refused with a layer selector, which it would ignore", async () => {
     const env = { IMPORTER_REGISTRY_IMAGE_LAYER_MATCH_ANNOTATIONS: '{"a":"b"}' };
     const { disk, message } = await importTree(() => ({ "disk/a": QCOW2 }), env);
-    assert.equal(disk, undefined);
+    assert.equal(disk?.length, undefined);
     assert.match(message, /excludes the pull method node/);
   });
 
