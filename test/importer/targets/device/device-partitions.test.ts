@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { Readable } from "node:stream";
@@ -52,7 +53,7 @@ describe("partition tables on a block device", { skip: requireLoopDevices() || r
     });
   }
 
-  it("warns of an old RAID signature after the disk, and keeps it", async () => {
+  it("erases an old RAID signature after the disk if blkid sees it, and otherwise warns of it", async () => {
     await withLoopDevice({ size: SIZE, fill: "zeros" }, async (device) => {
       for (const [back, magic] of [
         [8192, "\xfc\x4e\x2b\xa9"],
@@ -67,9 +68,11 @@ describe("partition tables on a block device", { skip: requireLoopDevices() || r
         const old = Buffer.alloc(SIZE);
         old.write(magic, SIZE - back, "latin1");
         fs.writeFileSync(device, old);
-        assert.deepEqual(await codesOf(Buffer.alloc(MIB), device), ["OLD_SIGNATURE_KEPT"]);
-        assert.ok(fs.readFileSync(device).equals(old));
+        const isSeen = spawnSync("blkid", ["-p", device]).status === 0;
+        assert.deepEqual(await codesOf(Buffer.alloc(MIB), device), isSeen ? [] : ["OLD_SIGNATURE_KEPT"]);
+        assert.ok(fs.readFileSync(device).equals(isSeen ? Buffer.alloc(SIZE) : old));
         assert.deepEqual(await codesOf(old, device), [], "the disk's own signature");
+        assert.ok(fs.readFileSync(device).equals(old));
       }
     });
   });

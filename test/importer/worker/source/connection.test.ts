@@ -27,7 +27,7 @@ describe("connectionOf", () => {
       headers: [],
       maxConnections: undefined,
       stallMs: 60_000,
-      outage: outagePolicy(300),
+      outage: outagePolicy(),
       allowsDowngrade: false,
     });
   });
@@ -58,7 +58,7 @@ describe("connectionOf", () => {
       ],
       maxConnections: 3,
       stallMs: 5000,
-      outage: outagePolicy(300),
+      outage: outagePolicy(),
       allowsDowngrade: true,
     });
   });
