@@ -27,12 +27,7 @@ export function volumeSize(start: Uint8Array): DiskLayout | undefined {
   const layout = diskLayout(start);
   const isSized = layout !== undefined && layout.isPartitioned !== true && layout.minSize > 0;
   // Other filesystems may leave a Btrfs superblock of an earlier use in place, so it comes last.
-  return (
-    inFirstSector(start) ??
-    lvm(start) ??
-    verity(start) ??
-    (isSized ? layout : inSuperblock(start, layout === undefined))
-  );
+  return inFirstSector(start) ?? verity(start) ?? (isSized ? layout : inSuperblock(start, layout === undefined));
 }
 
 function inFirstSector(head: Uint8Array): DiskLayout | undefined {
@@ -65,13 +60,6 @@ function inSuperblock(start: Uint8Array, isUnclaimed: boolean): DiskLayout | und
   return { name: "Btrfs filesystem", minSize: Number(viewOf(start).getBigUint64(BTRFS.deviceSize, true)) };
 }
 
-function lvm(start: Uint8Array): DiskLayout | undefined {
-  if (start.length < 2 * SECTOR || !hasMagic(start, "LABELONE", SECTOR) || !hasMagic(start, "LVM2 001", SECTOR + 24))
-    return undefined;
-  // The header follows the label, and has the device's size after a UUID.
-  return { name: "LVM physical volume", minSize: Number(viewOf(start).getBigUint64(SECTOR + 64, true)) };
-}
-
 /** The superblock, and each level of hashes up to the one that fits in a block. */
 function verity(start: Uint8Array): DiskLayout | undefined {
   const [, digest] = VERITY_DIGESTS.find(([algorithm]) => hasMagic(start, `${algorithm}\0`, 32)) ?? [];
@@ -85,6 +73,8 @@ function verity(start: Uint8Array): DiskLayout | undefined {
 }
 
 function ufs(start: Uint8Array): DiskLayout | undefined {
+  // Under a BSD disk label, further filesystems may follow in the same partition.
+  if (hasMagic(start, "WEV\x82", SECTOR)) return undefined;
   for (const at of UFS.superblocks.filter((one) => one + UFS.magic + 4 <= start.length)) {
     const view = viewOf(start.subarray(at));
     for (const isLittleEndian of [true, false]) {

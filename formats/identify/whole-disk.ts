@@ -61,7 +61,7 @@ async function cutWarnings({ head, size, contents }: Evidence): Promise<Warning[
   const outerEnd = volumeSize(head)?.minSize ?? 0;
   const lacksRunOut = filesEnd <= size || filesEnd === size + NERO_EXTRA;
   if (outerEnd > size) return lacksRunOut ? doubt("it is whole if the missing sectors were its empty run-out") : [cut];
-  // A whole GPT disk ends with its backup table, so no tool leaves its last partitions out.
+  // A whole GPT disk ends with its backup table, so a missing partition is no empty one that was left out.
   if (readPartitionTable(head)?.scheme === "gpt" && volumes.some(({ start }) => start >= size)) return [cut];
   const isWhole = ({ start, end, statedEnd = Infinity }: Volume): boolean =>
     Math.min(end, statedEnd) <= size || start < outerEnd;

@@ -98,9 +98,8 @@ export class Download {
     return this.#first.headers.get("x-goog-generation") ?? versionOf(this.file.representation);
   }
 
-  /** Whether the server says that it sends the file compressed. */
-  get isEncoded(): boolean {
-    return this.#first.headers.get("content-encoding") !== null;
+  get contentEncoding(): string | null {
+    return this.#first.headers.get("content-encoding");
   }
 
   /** Time spent waiting for data that is read by random access. */
@@ -125,7 +124,8 @@ export class Download {
     const noRanges = "the server does not support range requests";
     if (file.representation.ranges === "none") return noRanges;
     // Its ranges would refer to the file before that compression.
-    if (this.size === undefined && this.isEncoded) return "the server compresses the file as it sends it";
+    if (this.size === undefined && this.contentEncoding !== null)
+      return "the server compresses the file as it sends it";
     const trial = isVerified ? this.#unvalidated : file.copy(file.location);
     const reader = new ResumingReader(trial, 0, 1);
     reader.isOptional = true;

@@ -26,11 +26,13 @@ function namesOf(source: Source): string[] {
   // A hypervisor says itself how it sends a disk.
   if (download !== undefined && !isLiveDisk(source)) {
     const { first, current } = download.file.location;
-    const suffix = download.isEncoded ? ".gz" : "";
-    // SourceForge's links end in NAME/download.
-    return [first, current].map(({ pathname }) => pathname.replace(/\/download$/, "") + suffix);
+    const suffix = download.contentEncoding === "gzip" ? ".gz" : "";
+    // A link may end in NAME/download, or in ?file=NAME.
+    const names = [first, current].flatMap(({ pathname, search }) => [pathname.replace(/\/download$/, ""), search]);
+    return names.map((name) => name + suffix);
   }
   if (path === undefined || file === undefined || isDescriptorPath(path)) return [];
   const names = [path, orUndefined(() => realPath(path)) ?? path];
-  return names.map((name) => (pieces === undefined ? name : name.replace(PIECE_SUFFIX, "")));
+  // wget numbers a second download.
+  return names.map((name) => name.replace(pieces === undefined ? /\.\d+$/ : PIECE_SUFFIX, ""));
 }

@@ -5,7 +5,9 @@
  * that fdinfo and mountinfo cannot tell from the file. The kernel answers those two from memory.
  */
 import fs from "node:fs";
+import { orUndefined } from "../../formats/helpers/or-undefined.ts";
 import { fieldOf, listOrEmpty, readOrEmpty } from "./kernel-files.ts";
+import { osPath } from "./os-path.ts";
 
 /** Whether any visible process has the file open, other than through `fd`. */
 export function isOpenElsewhere(fd: number, how?: "for writing"): boolean {
@@ -32,6 +34,17 @@ export function isOpenElsewhere(fd: number, how?: "for writing"): boolean {
     }
   }
   return false;
+}
+
+/** Whether any visible process is writing the file. False if it cannot be opened. */
+export function isOpenForWriting(name: string): boolean {
+  const fd = orUndefined(() => fs.openSync(osPath(name), "r"));
+  if (fd === undefined) return false;
+  try {
+    return isOpenElsewhere(fd, "for writing");
+  } finally {
+    fs.closeSync(fd);
+  }
 }
 
 function differ<T>(a: T | undefined, b: T | undefined): boolean {

@@ -22,9 +22,9 @@ import {
   type ImageFilePart,
 } from "./image-directory.ts";
 
-/** A copy is dated when it ends, so a parent that was copied after its overlay is newer: by an hour, and 1 s for each MB. */
+/** A copy is dated when it ends, so a parent that was copied after its overlay is newer: by an hour, and 1 s for each 10 MB. */
 const COPY_MARGIN_MS = 3_600_000;
-const SLOWEST_COPY_RATE = 1000;
+const SLOWEST_COPY_RATE = 10_000;
 
 /** @throws FormatError, SourceError */
 export function findBacking(name: string, child: ImageFilePart, directory: ImageDirectory): FoundParent {

@@ -55,10 +55,13 @@ function drawImport(roll, folder) {
     qemuIo(file, [...commands, "flush"]);
     return file;
   });
-  if (roll(2) === 0) fs.writeFileSync(image, gzipSync(fs.readFileSync(image), { level: 1 }));
+  const stored = roll(2) === 0 ? `${image}.gz` : image;
+  if (stored !== image) fs.writeFileSync(stored, gzipSync(fs.readFileSync(image), { level: 1 }));
+  // The first overlay names the unpacked file.
+  if (stored !== image) fs.rmSync(image);
   const size = disk.length + roll(2) * 512 * roll(4096);
   return {
-    image,
+    image: stored,
     disk,
     options: {
       format,
@@ -80,7 +83,7 @@ async function runCase(seed, folder) {
   await withMirror({ size: CAPACITY, sectorSize, canUnmap: roll(2) === 0, seed, fill }, async (device, leg) => {
     const run = (source) => convert(source, device, { ...options, unwrittenIsZero });
     const served = { bytes: fs.readFileSync(image), etag: '"1"' };
-    await (roll(3) === 0 ? withServer(served, ({ origin }) => run(`${origin}/${options.format}`)) : run(image));
+    await (roll(3) === 0 ? withServer(served, ({ origin }) => run(`${origin}/${path.basename(image)}`)) : run(image));
     const expected = Buffer.concat([disk], alignUp(options.size, sectorSize));
     assertSame(fs.readFileSync(device).subarray(0, expected.length), expected);
     if (!unwrittenIsZero) assertSame(leg.subarray(0, expected.length), expected);

@@ -33,6 +33,12 @@ describe("an empty target", { skip }, () => {
     assert.deepEqual([fs.statSync(file).size, fs.statSync(file).uid], [disk.length, 1]);
   });
 
+  it("is refused while it is open for writing, since that descriptor would not see the disk", async () => {
+    const file = make("touch out");
+    await using _ = await fs.promises.open(file, "r+");
+    await assert.rejects(convert(beside(file, "disk.img"), file), { code: "USAGE", message: /already exists/ });
+  });
+
   it("is kept if it gets data during the conversion", async () => {
     const file = make("touch out");
     async function* source() {

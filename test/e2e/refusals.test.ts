@@ -155,10 +155,7 @@ describe("a disk's length", { skip }, () => {
 });
 
 describe("a volume that states its size", { skip: skip || requireTools("makefs", "mkfs.minix", "veritysetup") }, () => {
-  // pvcreate needs a block device, so this is its label for 2 MiB.
-  const LVM = String.raw`truncate -s 2M d; put 512 'LABELONE\1'; put 532 ' \0\0\0LVM2 001'; put 578 ' '; mv d v`;
   for (const [name, line] of [
-    ["LVM", LVM],
     ["UFS1", "makefs -t ffs -s 2m v tree"],
     ["UFS2", "makefs -t ffs -o version=2 -s 2m v tree"],
     ["big-endian UFS2", "makefs -t ffs -B be -o version=2 -s 2m v tree"],
@@ -176,6 +173,31 @@ describe("a volume that states its size", { skip: skip || requireTools("makefs",
       }
     });
   }
+
+  // pvcreate needs a block device, so these are its label for 2 MiB, and the metadata of a volume group with two members.
+  const LABEL = String.raw`truncate -s 2M d; put 512 'LABELONE\1'; put 532 ' \0\0\0LVM2 001${"a".repeat(32)}\0\0 '`;
+  const member = (letter, sectors) =>
+    `pv { id = "${[6, 4, 4, 4, 4, 4, 6].map((count) => letter.repeat(count)).join("-")}" flags = [] dev_size = ${sectors} }`;
+  const resized = (sectors) => `${LABEL}; put 4608 '${member("a", 4096)}${member("a", sectors)}${member("b", 9)}'`;
+
+  it("has an LVM volume's size from its latest metadata, or else from its label", async () => {
+    for (const [line, size] of [
+      [LABEL, 2 * MIB],
+      [resized(2048), MIB],
+      [resized(8192), 4 * MIB],
+    ]) {
+      assert.equal(
+        await refusalOf(make(`${line}; truncate -s ${size} d; mv d out`), "null:", { strict: true }),
+        undefined,
+      );
+      assert.equal(await refusalOf(make(`${line}; truncate -s ${size - 512} d; mv d out`), "null:"), CUT);
+    }
+  });
+
+  it("does not end the partition of an LVM volume, which may have grown, or of a BSD disk label", async () => {
+    for (const line of [LABEL, String.raw`makefs -t ffs -s 2m d tree; put 512 'WEV\202'`])
+      assert.equal(await refusalOf(make(`${line}; mv d v; ${gpt("L")}; head -c 5M d | cat - v > out`), "null:"), CUT);
+  });
 
   it("is not seen in noise with the two bytes of Minix's magic", async () =>
     assert.equal(await refusalOf(make("cp noise d; put 1048 ZM; mv d out"), "null:", { strict: true }), undefined));
@@ -336,13 +358,13 @@ describe("one of several candidates", { skip }, () => {
     const options = { followDir: path.dirname(top) };
     fs.utimesSync(beside(top, "disk.img"), 1e9, 1e9);
     assert.equal(await refusalOf(top, "null:", options), undefined);
-    fs.utimesSync(top, 1e9 - 3602, 1e9 - 3602);
+    fs.utimesSync(top, 1e9 - 3600.2, 1e9 - 3600.2);
     assert.equal(await refusalOf(top, "null:", options), undefined);
     assert.equal(
       await refusalOf(top, "null:", { ...options, strict: true, accept: "PARENT_NOT_VERIFIED" }),
       "PARENT_MODIFIED",
     );
-    fs.utimesSync(top, 1e9 - 3610, 1e9 - 3610);
+    fs.utimesSync(top, 1e9 - 3601, 1e9 - 3601);
     assert.equal(await refusalOf(top, "null:", options), "PARENT_MODIFIED");
   });
 

@@ -31,7 +31,10 @@ for (const [kind, volume] of Object.entries(VOLUMES)) {
   describe(`a volume that begins with a ${kind} file`, { skip }, () => {
     it("is refused as a file or a URL, and by every command", async () => {
       const out = make("true", { out: volume });
-      await withServer({ bytes: volume }, ({ origin }) => assert.rejects(sizeOf(`${origin}/volume.raw`), REFUSAL));
+      const fault = () => ({ headers: { "content-encoding": "identity" } });
+      await withServer({ bytes: volume, fault }, ({ origin }) =>
+        assert.rejects(sizeOf(`${origin}/volume.raw`), REFUSAL),
+      );
       for (const call of [() => sizeOf(out), () => map(out, RAW), () => compare(out, out, RAW)])
         await assert.rejects(call(), REFUSAL);
       assert.match((await inspect(out, RAW)).refused.message, REFUSAL.message);
@@ -77,6 +80,7 @@ for (const [kind, volume] of Object.entries(VOLUMES)) {
 describe("a raw disk whose name shows its wrappers", { skip }, () => {
   for (const [name, line, options] of [
     ["disk.img.xz", "xz -0 disk.img"],
+    ["d.gz.1", "gzip < disk.img > d.gz.1"],
     ["d.TGZ", "tar czf d.TGZ disk.img"],
     ["d.tar.gz", "tar czf d.tar.gz disk.img"],
     ["d.zip", "gzip disk.img; zip -q d.zip disk.img.gz"],
@@ -94,7 +98,7 @@ describe("a raw disk whose name shows its wrappers", { skip }, () => {
       "/d.img": { headers: { "content-encoding": "gzip" } },
     };
     return withServer({ bytes: gzipSync(INNER), fault: (_, { url }) => answers[url] }, async ({ origin }) => {
-      for (const name of ["/latest", "/d.img", "/d.gz/download"])
+      for (const name of ["/latest", "/d.img", "/d.gz/download", "/get?file=d.gz"])
         assert.equal(await sizeOf(origin + name), INNER.length);
     });
   });

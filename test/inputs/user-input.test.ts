@@ -19,16 +19,12 @@ const make = inputBuilder(DISK);
 const codes = (list: readonly { code: string }[] = []) => list.map(({ code }) => code);
 
 describe("decant convert arguments", { skip }, () => {
-  it("--size accepts qemu-img's spellings, and warns about decimal units", async () => {
-    for (const size of ["20Mi", "20MiB", "20m", "20480K", "20 MiB", "20971520b", "0x1400000", "20971009"]) {
+  it("--size accepts qemu-img's spellings, and takes only MB as decimal", async () => {
+    for (const size of ["20M", "20Mi", "20MiB", "20m", "20480K", "20 MiB", "20971520b", "0x1400000", "20971009"]) {
       const { result } = await convertImage(DISK, { args: ["--size", size] });
       assert.deepEqual([result?.size, result?.warnings], [20 << 20, []], size);
     }
-    for (const size of ["20M", "20MB"]) {
-      const converted = await convertImage(DISK, { args: ["--size", size] });
-      assert.equal(converted.size, 20_000_256);
-      assert.match(converted.result?.warnings[0]?.message ?? "", /write 20Mi/);
-    }
+    assert.equal((await convertImage(DISK, { args: ["--size", "20MB"] })).size, 20_000_256);
   });
 
   it("--checksum accepts a bare hex digest or a sha256sum line", async () => {

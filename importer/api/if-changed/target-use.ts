@@ -10,8 +10,7 @@ import { advise } from "../../../formats/remedy.ts";
 import { TargetError, UsageError } from "../../errors.ts";
 import { OPTION } from "../../options.ts";
 import { listOrEmpty } from "../../system/kernel-files.ts";
-import { isOpenElsewhere } from "../../system/open-elsewhere.ts";
-import { osPath } from "../../system/os-path.ts";
+import { isOpenForWriting } from "../../system/open-elsewhere.ts";
 import { isSameStorage } from "../../system/same-storage.ts";
 import { childBeside } from "../../unwrap/child-images.ts";
 
@@ -39,11 +38,5 @@ function useOf(name: string): string | undefined {
     return backing !== undefined && isSameStorage(backing.replace(/\n$/, ""), name);
   });
   if (loop !== undefined) return `it backs /dev/${loop}`;
-  const fd = orUndefined(() => fs.openSync(osPath(name), "r"));
-  if (fd === undefined) return undefined;
-  try {
-    return isOpenElsewhere(fd, "for writing") ? "another process has it open for writing" : undefined;
-  } finally {
-    fs.closeSync(fd);
-  }
+  return isOpenForWriting(name) ? "another process has it open for writing" : undefined;
 }

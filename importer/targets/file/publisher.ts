@@ -8,6 +8,7 @@ import { advise } from "../../../formats/remedy.ts";
 import { errnoName, TargetError, toTargetError, UsageError } from "../../errors.ts";
 import { OPTION } from "../../options.ts";
 import type { Kernel } from "../../system/kernel.ts";
+import { isOpenForWriting } from "../../system/open-elsewhere.ts";
 import { osPath, realPath } from "../../system/os-path.ts";
 import type { Warnings } from "../../warnings.ts";
 import { syncFolder } from "../sync-folder.ts";
@@ -69,10 +70,11 @@ export class Publisher {
     const { force, record, kernel } = this.#options;
     // A VM may have written the old file during the download.
     const replaces =
-      force && (record?.replacesOnlyRecorded !== true || readRecord(this.#file.finalPath, kernel) !== undefined);
+      (force && (record?.replacesOnlyRecorded !== true || readRecord(this.#file.finalPath, kernel) !== undefined)) ||
+      isPlaceholder(this.#file.finalPath);
     // The file is published by its name, so no slow call may come between this check and the rename.
     requireOwn();
-    if (replaces || isPlaceholder(this.#file.finalPath)) this.#replace();
+    if (replaces) this.#replace();
     else this.#link();
   }
 
@@ -126,11 +128,12 @@ export class Publisher {
 
 /**
  * An empty file, as from mktemp, has nothing to lose, so it is replaced without `force`. The disk gets that file's owner and
- * mode, so another user's file does not count in a directory where others could have planted it.
+ * mode, so another user's file does not count in a directory where others could have planted it. Nor does a file that is
+ * open for writing, whose descriptor the rename would leave on the old file.
  */
 export function isPlaceholder(name: string): boolean {
   const stat = fs.statSync(osPath(name), { throwIfNoEntry: false });
-  if (stat?.isFile() !== true || stat.size > 0) return false;
+  if (stat?.isFile() !== true || stat.size > 0 || isOpenForWriting(name)) return false;
   return stat.uid === process.geteuid?.() || (fs.statSync(osPath(path.dirname(realPath(name)))).mode & 0o022) === 0;
 }
 
