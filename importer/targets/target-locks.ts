@@ -4,6 +4,7 @@
  */
 import fs from "node:fs";
 import { TargetError } from "../errors.ts";
+import { writingUseOf } from "../system/device-use.ts";
 import { lockImage } from "../system/image-locks.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
@@ -28,7 +29,7 @@ export function lockTarget(fd: number, name: string, kernel: Kernel | undefined,
 }
 
 /**
- * Locks the file that the disk will replace. A VM that had it open would keep writing to the replaced file, and those
+ * Locks the file that the disk will replace. A VM or a mount that had it open would keep writing to the replaced file, and those
  * writes would be lost.
  * @returns undefined if there is no readable file at `finalPath`
  * @throws TargetError TARGET_BUSY
@@ -48,6 +49,9 @@ export function lockReplaced(
   }
   using held = new DisposableStack();
   held.defer(() => fs.closeSync(fd));
+  const use = writingUseOf(fd);
+  if (use !== undefined)
+    throw new TargetError("TARGET_BUSY", `${name} is ${use}`, { remedy: "Unmount it.", context: { path: name } });
   lockTarget(fd, name, kernel, warnings);
   return held.move();
 }

@@ -2,6 +2,7 @@
  * Detects the format of an unwrapped image, and rejects files that are not disks.
  */
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
+import { SECTOR } from "../../formats/helpers/bytes.ts";
 import { isShortHtmlPage } from "../../formats/identify/html-page.ts";
 import { identifyFile, identifyStart, refuseFileType } from "../../formats/identify/identify.ts";
 import { knownVolume, VOLUME_PROBE_LENGTH } from "../../formats/identify/known-volume.ts";
@@ -132,7 +133,9 @@ function lengthWarnings(
 ): Warning[] {
   if (options.isUnjudged === true) return [];
   if (OF_WHOLE_SECTORS.includes(format.name)) return hasShortFooter(tail) ? [] : partialSectorWarnings(size);
-  const isWebPage = format.name === "raw" && options.unwrap !== false && isShortHtmlPage(head, size);
+  // A guest may write a page to its volume, but cannot change that volume's length.
+  const mayBeVolume = options.unwrap === false && size % SECTOR === 0;
+  const isWebPage = format.name === "raw" && !mayBeVolume && isShortHtmlPage(head, size);
   const message = "the image is a web page; the server may want you to sign in";
   return isWebPage ? [{ code: "RAW_IS_WEB_PAGE", message }] : [];
 }

@@ -60,6 +60,20 @@ describe("a mounted source", { skip }, () => {
   }
 });
 
+it("a file that is mounted for writing is not replaced, even by force", { skip }, () =>
+  withLoopDevice({ size: 16 * MIB }, async (device, backing) => {
+    const point = `${backing}.mount`;
+    execSync(`mkfs.ext4 -qF ${device} && mkdir ${point} && mount ${device} ${point}`);
+    try {
+      await assert.rejects(convert("blank:1M", backing, { force: true }), { code: "TARGET_BUSY" });
+      execSync(`mount -o remount,ro ${point}`);
+      await convert("blank:1M", backing, { force: true });
+    } finally {
+      execSync(`umount ${point}`);
+    }
+  }),
+);
+
 describe("a source that is mounted in another namespace", { skip: skip || requireNamespaces() }, () => {
   /** Mounts `device` where this process cannot see it, while `body` runs. */
   async function whileMounted(device, body) {

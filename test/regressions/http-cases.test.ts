@@ -134,7 +134,13 @@ describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "q
       assert.ok(forced.disk?.subarray(0, page.length).equals(page));
       const asRaw = await convertUrl(`${origin}/disk.img`, ["--format", "raw"]);
       assertFails(asRaw, 3, "FORMAT_INVALID", /RAW_IS_WEB_PAGE/);
+      const asVolume = await convertUrl(`${origin}/disk.img`, ["--format", "raw", "--no-unwrap"]);
+      assertFails(asVolume, 3, "FORMAT_INVALID", /RAW_IS_WEB_PAGE/);
     });
+    const volume = Buffer.concat([page], 4096);
+    await withServer({ bytes: volume }, async ({ origin }) =>
+      assert.deepEqual((await convertUrl(`${origin}/disk.img`, ["--format", "raw", "--no-unwrap"])).disk, volume),
+    );
     const fault = (): Fault => ({ headers: { "content-type": "text/html" } });
     await withServer({ bytes: disk, fault }, async ({ origin }) => assertSame(await convertUrl(`${origin}/disk.img`)));
   });

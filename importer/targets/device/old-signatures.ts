@@ -66,6 +66,6 @@ export function oldSignatureWarnings(target: Target, diskSize: number): Warning[
   const { name } = target;
   return signaturesAtEnd(target, diskSize).map((signature) => ({
     code: "OLD_SIGNATURE_KEPT",
-    message: `${name} has an old ${signature} signature after the disk, which may hide the disk's partitions; wipefs ${name} lists it, and wipefs --offset erases it, after which its array or pool no longer recognises the device or any data left on it`,
+    message: `${name} has an old ${signature} signature after the disk, which may hide the disk's partitions; if wipefs ${name} lists that signature, wipefs --offset erases it, after which its array or pool no longer recognises the device or any data left on it`,
   }));
 }
