@@ -139,13 +139,14 @@ export class HttpClient {
   async send(location: SourceLocation, request: SendRequest): Promise<HttpResponse> {
     const repeats = request.repeats ?? (request.method !== "POST" && request.policy !== "optional");
     const signal = AbortSignal.any([this.#closing.signal, ...(request.signal === undefined ? [] : [request.signal])]);
-    const isCovered =
-      request.policy === undefined ? this.options.outage?.coversStart : request.policy === "continuation";
-    const outage = isCovered === true ? this.options.outage : undefined;
     const started = this.clock.ticks();
     let outcome = await this.#try(location, request, signal, 1);
+    // A server that answers 500 is not down: ESXi does so for a locked file.
+    const isDown = "error" in outcome && outcome.error.context.status !== 500;
+    const coversStart = request.policy === undefined && isDown && this.options.outage?.coversStart === true;
+    const outage = coversStart || request.policy === "continuation" ? this.options.outage : undefined;
     using _ = "error" in outcome && outage !== undefined ? markWaiting(outage) : undefined;
-    for (let attempt = 1, hasWaitedOut = false; "error" in outcome; attempt++) {
+    for (let attempt = 1; "error" in outcome; attempt++) {
       const [spentMs, pauseMs = 0] = [Number(this.clock.ticks() - started) / 1e6, outcome.error.context.retryAfterMs];
       const isExhausted =
         (attempt >= MAX_ATTEMPTS && spentMs >= (outage?.limitMs ?? 0)) ||
@@ -154,9 +155,8 @@ export class HttpClient {
       // A maintenance page may always ask for an hour, so the last request is made when the outage's time is up.
       const leftMs = Math.ceil((outage?.limitMs ?? 0) - spentMs);
       const isTooLong = !this.waitsFor(outcome.error);
-      if (isTooLong && (leftMs <= 0 || hasWaitedOut)) throw pauseTooLong(outcome.error, this.clock.now());
+      if (isTooLong && leftMs <= 0) throw pauseTooLong(outcome.error, this.clock.now());
       if (isExhausted) throw outcome.error;
-      hasWaitedOut ||= isTooLong;
       const refusal = isTooLong ? amended(outcome.error, { context: { retryAfterMs: leftMs } }) : outcome.error;
       await this.wait(attempt, refusal, signal);
       outcome = await this.#try(location, request, signal, attempt + 1);

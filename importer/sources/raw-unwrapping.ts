@@ -20,16 +20,20 @@ export function rawUnwrapping(source: Source, { format, member }: Asked): Pick<U
   return isLiveDisk(source) ? { unwrap: false } : { rawName: names.find(isNamedAsWrapped) ?? "" };
 }
 
+/** A link may have the name before /download, or in its query. */
+function namesInUrl({ pathname, searchParams }: URL): string[] {
+  return /\.(?:raw|img)$/i.test(pathname) ? [] : [pathname.replace(/\/download$/, ""), ...searchParams.values()];
+}
+
 /** The name as given, and after links or redirects. None for a stream or a container image. */
 function namesOf(source: Source): string[] {
   const { path, file, pieces, download } = source;
   // A hypervisor says itself how it sends a disk.
   if (download !== undefined && !isLiveDisk(source)) {
     const { first, current } = download.file.location;
-    const suffix = download.contentEncoding === "gzip" ? ".gz" : "";
-    // A link may end in NAME/download, or in ?file=NAME.
-    const names = [first, current].flatMap(({ pathname, search }) => [pathname.replace(/\/download$/, ""), search]);
-    return names.map((name) => name + suffix);
+    const name = [first, current].flatMap(namesInUrl).find(isNamedAsWrapped) ?? "";
+    // Any suffix allows one more wrapper.
+    return [/gzip|zstd/i.test(download.contentEncoding ?? "") ? `${name}.gz` : name];
   }
   if (path === undefined || file === undefined || isDescriptorPath(path)) return [];
   const names = [path, orUndefined(() => realPath(path)) ?? path];

@@ -3,7 +3,7 @@
  */
 import fs from "node:fs";
 import { orUndefined } from "../../formats/helpers/or-undefined.ts";
-import { deviceFolder, deviceNumber } from "./kernel.ts";
+import { deviceFolder, deviceNumber, loadKernel } from "./kernel.ts";
 import { listOrEmpty, readOrEmpty } from "./kernel-files.ts";
 
 export interface DeviceUse {
@@ -14,6 +14,9 @@ export interface DeviceUse {
 }
 
 const { O_EXCL, O_NONBLOCK, O_RDONLY } = fs.constants;
+
+const LOOP_GET_STATUS64 = 0x4c05;
+const LOOP_INFO_LENGTH = 232;
 
 const RELEASE_HOLDER =
   "stop that, after whatever lsblk shows on top of it: mdadm --stop for an array, vgchange -an for a volume group, or cryptsetup close";
@@ -74,7 +77,19 @@ function loopsOn(fd: number): string[] {
   const name = orUndefined(() => fs.readlinkSync(`/proc/self/fd/${fd}`));
   return listOrEmpty("/sys/block")
     .map((device) => `/sys/block/${device}`)
-    .filter((folder) => readOrEmpty(`${folder}/loop/backing_file`) === `${name}\n`);
+    .filter((folder) => readOrEmpty(`${folder}/loop/backing_file`) === `${name}\n` && mayBeOn(folder, fd));
+}
+
+/** In another mount namespace, the same path may lead to another file. */
+function mayBeOn(loop: string, fd: number): boolean {
+  const device = orUndefined(() => fs.openSync(pathOf(loop), O_RDONLY | O_NONBLOCK));
+  if (device === undefined) return true;
+  const status = new BigUint64Array(LOOP_INFO_LENGTH / 8);
+  loadKernel()?.control(device, LOOP_GET_STATUS64, new Uint8Array(status.buffer));
+  fs.closeSync(device);
+  const [itsDevice, itsInode] = status;
+  const { dev, ino } = fs.fstatSync(fd, { bigint: true });
+  return itsInode === 0n || (itsDevice === dev && itsInode === ino);
 }
 
 function withAllAbove(folder: string): string[] {

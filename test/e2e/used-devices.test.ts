@@ -83,6 +83,15 @@ describe("a source that is mounted in another namespace", { skip: skip || requir
     await body().finally(() => once(host.stdin.end("\n") && host, "close"));
   }
 
+  it("is not another file that has the same path there", () =>
+    withLoopDevice({ size: MIB }, async (_, backing) => {
+      const folder = `${backing}.work`;
+      fs.mkdirSync(folder);
+      fs.writeFileSync(`${folder}/d`, partitionedDisk(2 * MIB));
+      const other = `-t tmpfs none ${folder} && mke2fs -qF ${folder}/d 2M >/dev/null && mount -o loop ${folder}/d`;
+      await whileMounted(other, () => convert(`${folder}/d`, "null:"));
+    }));
+
   it("is refused as a device, as its disk and as its file, unless it is shared or a read-only device", () =>
     withLoopDevice({ size: 32 * MIB, fill: "zeros" }, async (disk, backing) => {
       const [partition, idle] = [1, 2].map((number) => addPartition(disk, number, 8 * number * MIB, 8 * MIB));

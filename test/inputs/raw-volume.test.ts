@@ -96,10 +96,12 @@ describe("a raw disk whose name shows its wrappers", { skip }, () => {
     const answers = {
       "/latest": { status: 302, headers: { location: "/d.gz?a=b" } },
       "/d.img": { headers: { "content-encoding": "gzip" } },
+      "/s3.img": { headers: { "content-encoding": "GZIP,aws-chunked" } },
     };
     return withServer({ bytes: gzipSync(INNER), fault: (_, { url }) => answers[url] }, async ({ origin }) => {
-      for (const name of ["/latest", "/d.img", "/d.gz/download", "/get?file=d.gz"])
+      for (const name of ["/latest", "/d.img", "/s3.img", "/d.gz/download", "/get?file=d.gz&x=1"])
         assert.equal(await sizeOf(origin + name), INNER.length);
+      await assert.rejects(sizeOf(`${origin}/d.raw?from=d.gz`), /is not named like one/);
     });
   });
 });

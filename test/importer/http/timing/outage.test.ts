@@ -99,9 +99,10 @@ describe("a server outage during a download", () => {
     assert.ok(waited >= 300 && waited < 311);
   });
 
-  it("is waited out before the first byte if the user has given the limit, but a 404 is not", async () => {
+  it("is waited out before the first byte if the user has given the limit, but a 404 or a 500 is not", async () => {
     assert.ok(bytes.equals((await download({ status: 502 }, 100, { status: 502 }, 120)).result));
     assert.ok((await download({ status: 404 }, Infinity, { status: 404 }, 120)).waited < 1);
+    assert.ok((await download({ status: 500 }, Infinity, { status: 500 }, 120)).waited < 10);
   });
 
   it("is not waited out before the first byte or after a 410", async () => {
