@@ -32,8 +32,9 @@ describe("an image preceded by stray bytes", () => {
     ["\x1b[1mGr\xc3\xbc\xc3\x9fe \xe2\x9c\x93\x1b[0m\n", /extra bytes/],
   ] as const) {
     it(`is refused when it starts with ${JSON.stringify(start.slice(0, 24))}`, async () => {
+      const args = ["--accept=SOURCE_ENDS_IN_SECTOR"];
       for (const image of [QCOW2, DISK, zlib.gzipSync(DISK)])
-        await expectRefusal(prefixed(start, image), "FORMAT_UNSUPPORTED", [message]);
+        await expectRefusal(prefixed(start, image), "FORMAT_UNSUPPORTED", [message], { args });
     });
   }
 
@@ -151,13 +152,15 @@ describe("a raw disk that is shorter than its partition table or filesystem", ()
     return bytes;
   };
 
-  it("may be retried as a download without a length, unless a checksum proves it whole", async () => {
+  it("may be retried as a download without a length, unless a checksum shows that all of it arrived", async () => {
     const bytes = DISK.subarray(0, 100 << 10);
     await withServer({ bytes, fault: () => ({ framing: "chunked" }) }, async ({ origin }) => {
       await assert.rejects(convert(origin, "null:"), { code: "SOURCE_TRUNCATED" });
       await assert.rejects(convert(origin, "null:", { checksum: hash("sha256", DISK) }), { code: "SOURCE_CHECKSUM" });
-      const { warnings } = await convert(origin, "null:", { checksum: hash("sha256", bytes) });
-      assert.equal(warnings[0].code, "RAW_SHORTER_THAN_LAYOUT");
+      await assert.rejects(convert(origin, "null:", { checksum: hash("sha256", bytes) }), {
+        code: "FORMAT_INVALID",
+        message: /RAW_SHORTER_THAN_LAYOUT/,
+      });
     });
   });
 
