@@ -10,6 +10,7 @@ import { CONFIG_NAME, LABELS } from "../api/names.ts";
 import { POD_ROLES } from "../api/pods.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
+import { QUOTA_TEXT } from "../plan/common/rejection.ts";
 
 const DATA_MOVERS: readonly string[] = [POD_ROLES.importer, POD_ROLES.receiver, POD_ROLES.sender];
 
@@ -25,12 +26,14 @@ export async function createPod(
   const unlimited = withoutCpuLimit(pod);
   // Whatever fails the dry run, such as a webhook that supports none, must not delay the worker.
   const admitted = (await client.dryRun(unlimited).catch(() => undefined)) as Pod | undefined;
-  if (admitted === undefined || gainsCpuLimit(unlimited, admitted)) return await client.create(pod);
+  if (admitted === undefined) return await client.create(pod);
+  const [preferred, other] = gainsCpuLimit(unlimited, admitted) ? [pod, unlimited] : [unlimited, pod];
   try {
-    return await client.create(unlimited);
+    return await client.create(preferred);
   } catch (error) {
-    // A webhook may skip dry runs.
-    if (error instanceof ApiError && error.isRefusal) return await client.create(pod);
+    // A webhook may skip dry runs, and a LimitRange's maximum may be below the default. A full quota is waited for.
+    if (error instanceof ApiError && error.isRefusal && !error.message.includes(QUOTA_TEXT))
+      return await client.create(other);
     throw error;
   }
 }

@@ -19,7 +19,7 @@ export interface Rejection {
 
 const PARTICIPLES = { create: "created", patch: "changed", delete: "deleted" } as const;
 
-const QUOTA_TEXT = "exceeded quota:";
+export const QUOTA_TEXT = "exceeded quota:";
 
 export function subjectOf(action: Change): Pick<Rejection, "do" | "kind" | "name"> {
   return action.do === "create" || action.do === "issue"

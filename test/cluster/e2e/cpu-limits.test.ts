@@ -53,6 +53,7 @@ describe("a worker", { skip, concurrency: 3 }, () => {
       (imports) => addRange(imports, { max: { cpu: "1" }, defaultRequest: { cpu: "10m" } }),
       "750m",
     ],
+    ["a LimitRange's lower maximum", (imports) => addRange(imports, { max: { cpu: "500m" } }), "500m"],
     ["a policy that demands limits", addPolicy, "750m"],
   ] as const) {
     it(`has ${expected ?? "no"} CPU limit under ${what}`, async () => {

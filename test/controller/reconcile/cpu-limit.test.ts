@@ -13,12 +13,13 @@ import { IMMEDIATE, outcome, start } from "../../support/cluster/simulation/one-
 import { SimulatedCluster } from "../../support/cluster/simulation/simulated-cluster.ts";
 
 const limitOf = (pod) => pod.spec.containers[0].resources.limits.cpu;
-const fail = (status: number): never => {
-  throw new ApiError(status, "", "no");
+const fail = (status: number, message = "no"): never => {
+  throw new ApiError(status, "", message);
 };
 const demanding = (pod) => (limitOf(pod) === undefined ? fail(403) : pod);
 const withContainers = (pod, containers) => applyPatch(pod, { spec: { containers } });
 const SMALL = { limits: { cpu: "200m" } };
+const withDefault = (pod) => withContainers(pod, [applyPatch(pod.spec.containers[0], { resources: SMALL })]);
 
 describe("an importer's CPU limit", () => {
   for (const [what, admit, expected] of [
@@ -30,16 +31,13 @@ describe("an importer's CPU limit", () => {
     ],
     ["a pod without one is refused", demanding, "750m"],
     ["only its real creation is refused", (pod, isDryRun) => (isDryRun ? pod : demanding(pod)), "750m"],
-    [
-      "it would get a default",
-      (pod) => (limitOf(pod) ? pod : withContainers(pod, [applyPatch(pod.spec.containers[0], { resources: SMALL })])),
-      "750m",
-    ],
+    ["it would get a default", (pod) => (limitOf(pod) ? pod : withDefault(pod)), "750m"],
     [
       "the whole pod would get a default",
       (pod) => (limitOf(pod) ? pod : applyPatch(pod, { spec: { resources: SMALL } })),
       "750m",
     ],
+    ["the namespace allows only its own", (pod) => (limitOf(pod) ? fail(403) : withDefault(pod)), "200m"],
     ["dry runs fail", (pod, isDryRun) => (isDryRun ? fail(500) : pod), "750m"],
   ] as const) {
     it(`is ${expected ?? "absent"} if ${what}`, async () => {
@@ -73,6 +71,14 @@ describe("an importer's CPU limit", () => {
     });
   }
 
+  it("is not lowered to fit a quota that is nearly full", async () => {
+    const cluster = new SimulatedCluster();
+    cluster.api.admitPod = (pod) => (limitOf(pod) ? fail(403, "exceeded quota: cpu") : withDefault(pod));
+    await start(cluster, fromUrl("endless"));
+    await cluster.settle(3);
+    assert.deepEqual(cluster.all("Pod"), []);
+  });
+
   it("stays on a running worker when nothing demands it any more", async () => {
     const cluster = new SimulatedCluster();
     cluster.api.admitPod = demanding;
@@ -84,6 +90,17 @@ describe("an importer's CPU limit", () => {
     await cluster.settle();
     assert.deepEqual(cluster.all("Pod"), before);
   });
+});
+
+it("a malformed rate gets a warning, and the import goes on", async () => {
+  for (const rate of ["10Mbit", "10MB/s"]) {
+    const cluster = new SimulatedCluster();
+    await start(cluster, fromUrl("base"), LOCAL_CLASS, {
+      annotations: { ...IMMEDIATE, "decant.dev/limit-rate": rate },
+    });
+    assert.equal((await outcome(cluster))[0], "Succeeded");
+    assert.equal(cluster.events.join().includes("RateNotValid"), rate === "10Mbit");
+  }
 });
 
 describe("the workers of a copy", () => {

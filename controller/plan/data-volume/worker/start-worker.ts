@@ -2,6 +2,7 @@
  * Decides whether a worker starts now: its PVC may be filled, no other pod uses it, and the import limits allow it. Otherwise it
  * reports why not.
  */
+import { readRate } from "../../../../importer/contract/shared-options.ts";
 import type { Placement } from "../../../api/cdi.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { applyPatch } from "../../../api/merge-patch.ts";
@@ -130,6 +131,11 @@ function createWorker(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
   if (retry !== undefined) draft.annotate(claim, { [ANNOTATIONS.retried]: retry });
   const annotations = { [ANNOTATIONS.requestHash]: requestHash(draft.observed, claim) };
   draft.create(applyPatch(pod, { metadata: { annotations } }), "worker");
+  const { dataVolume, target = claim } = draft.observed;
+  const { limitRate } = currentRequest(draft.observed, claim);
+  if (limitRate === undefined || readRate(limitRate) !== undefined) return;
+  const message = `${ANNOTATIONS.limitRate} is ignored, because it is not in bytes per second, such as 50M. Correct it, and delete the worker's pod`;
+  draft.event(dataVolume ?? target, "Warning", "RateNotValid", message);
 }
 
 /** True if only a worker pod would get the PVC bound. */
