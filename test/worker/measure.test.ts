@@ -55,10 +55,11 @@ describe("measuring an image", { concurrency: 2, skip: requireTools("qemu-img", 
     });
   }
 
-  it("finds the size of a short disk only if a checksum is to vouch for it", async () => {
+  it("gives no size for a short disk, even with a checksum", async () => {
     const bytes = gzipSync(partitionedDisk(2 * MIB).subarray(0, MIB));
     assert.match((await measure({ bytes })).message, /RAW_SHORTER_THAN_LAYOUT/);
-    assert.equal((await measure({ bytes }, { IMPORTER_CHECKSUM: `md5:${"0".repeat(32)}` })).size, MIB);
+    const { message } = await measure({ bytes }, { IMPORTER_CHECKSUM: `md5:${"0".repeat(32)}` });
+    assert.match(message, /RAW_SHORTER_THAN_LAYOUT/);
   });
 
   it("gives no size for an image that its header shows to be wrong", async () => {

@@ -147,7 +147,7 @@ describe("the termination log", () => {
 
 describe("SIGTERM to the worker", { concurrency: 2 }, () => {
   for (const [name, fault] of [
-    ["during the transfer", { stallAfter: 3 * MIB }],
+    ["during the transfer", { stallAfter: 5 * MIB }],
     ["before the first byte", { stallAfter: 0 }],
   ] as const) {
     it(`${name}: exits 143 with an empty volume and no termination message`, async () => {
@@ -176,7 +176,7 @@ describe("SIGKILL to the worker", () => {
     await withPlace(async (place) => {
       const fault = (number: number): Fault => ({
         ignoresRange: true,
-        ...(number === 1 ? { stallAfter: 3 * MIB } : {}),
+        ...(number === 1 ? { stallAfter: 5 * MIB } : {}),
       });
       await withServer({ bytes: disk, etag: '"v1"', fault }, async (server) => {
         const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${server.origin}/disk` };
