@@ -141,19 +141,19 @@ export class HttpClient {
     const signal = AbortSignal.any([this.#closing.signal, ...(request.signal === undefined ? [] : [request.signal])]);
     const started = this.clock.ticks();
     let outcome = await this.#try(location, request, signal, 1);
-    // A server that answers 500 is not down: ESXi does so for a locked file.
-    const isDown = "error" in outcome && outcome.error.context.status !== 500;
-    const coversStart = request.policy === undefined && isDown && this.options.outage?.coversStart === true;
+    const coversStart = request.policy === undefined && this.options.outage?.coversStart === true;
     const outage = coversStart || request.policy === "continuation" ? this.options.outage : undefined;
     using _ = "error" in outcome && outage !== undefined ? markWaiting(outage) : undefined;
     for (let attempt = 1; "error" in outcome; attempt++) {
       const [spentMs, pauseMs = 0] = [Number(this.clock.ticks() - started) / 1e6, outcome.error.context.retryAfterMs];
+      // A server that answers 500 at the start is not down: ESXi does so for a locked file.
+      const limitMs = coversStart && outcome.error.context.status === 500 ? 0 : (outage?.limitMs ?? 0);
       const isExhausted =
-        (attempt >= MAX_ATTEMPTS && spentMs >= (outage?.limitMs ?? 0)) ||
+        (attempt >= MAX_ATTEMPTS && spentMs >= limitMs) ||
         (pauseMs > 0 && spentMs >= allPausesLimitMs(this.options.outage));
       if (!isRetried(outcome, location, request) || !repeats) throw outcome.error;
       // A maintenance page may always ask for an hour, so the last request is made when the outage's time is up.
-      const leftMs = Math.ceil((outage?.limitMs ?? 0) - spentMs);
+      const leftMs = Math.ceil(limitMs - spentMs);
       const isTooLong = !this.waitsFor(outcome.error);
       if (isTooLong && leftMs <= 0) throw pauseTooLong(outcome.error, this.clock.now());
       if (isExhausted) throw outcome.error;

@@ -22,7 +22,7 @@ export function rawUnwrapping(source: Source, { format, member }: Asked): Pick<U
 
 /** A link may have the name before /download, or in its query. */
 function namesInUrl({ pathname, searchParams }: URL): string[] {
-  return /\.(?:raw|img)$/i.test(pathname) ? [] : [pathname.replace(/\/download$/, ""), ...searchParams.values()];
+  return /\.(?:raw|img)$/i.test(pathname) ? [] : [pathname.replace(/\/download$/, ""), ...[...searchParams].flat()];
 }
 
 /** The name as given, and after links or redirects. None for a stream or a container image. */

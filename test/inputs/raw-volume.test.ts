@@ -99,7 +99,7 @@ describe("a raw disk whose name shows its wrappers", { skip }, () => {
       "/s3.img": { headers: { "content-encoding": "GZIP,aws-chunked" } },
     };
     return withServer({ bytes: gzipSync(INNER), fault: (_, { url }) => answers[url] }, async ({ origin }) => {
-      for (const name of ["/latest", "/d.img", "/s3.img", "/d.gz/download", "/get?file=d.gz&x=1"])
+      for (const name of ["/latest", "/d.img", "/s3.img", "/d.gz/download", "/get?file=d.gz&x=1", "/get?d.gz"])
         assert.equal(await sizeOf(origin + name), INNER.length);
       await assert.rejects(sizeOf(`${origin}/d.raw?from=d.gz`), /is not named like one/);
     });

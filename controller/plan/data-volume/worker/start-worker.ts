@@ -134,7 +134,7 @@ function createWorker(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
   const { dataVolume, target = claim } = draft.observed;
   const { limitRate } = currentRequest(draft.observed, claim);
   if (limitRate === undefined || readRate(limitRate) !== undefined) return;
-  const message = `${ANNOTATIONS.limitRate} is ignored, because it is not in bytes per second, such as 50M. Correct it, and delete the worker's pod`;
+  const message = `${ANNOTATIONS.limitRate} is ignored, because it is not a positive number of bytes per second, such as 50M. Correct it, and delete the worker's pod`;
   draft.event(dataVolume ?? target, "Warning", "RateNotValid", message);
 }
 

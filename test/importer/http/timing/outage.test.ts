@@ -100,7 +100,7 @@ describe("a server outage during a download", () => {
   });
 
   it("is waited out before the first byte if the user has given the limit, but a 404 or a 500 is not", async () => {
-    assert.ok(bytes.equals((await download({ status: 502 }, 100, { status: 502 }, 120)).result));
+    assert.ok(bytes.equals((await download({ status: 502 }, 100, { status: 500 }, 120)).result));
     assert.ok((await download({ status: 404 }, Infinity, { status: 404 }, 120)).waited < 1);
     assert.ok((await download({ status: 500 }, Infinity, { status: 500 }, 120)).waited < 10);
   });
