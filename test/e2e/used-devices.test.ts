@@ -189,6 +189,15 @@ describe("a device", { skip }, () => {
       }));
   }
 
+  it("of 8 MiB gets no data from a larger disk in a stream", () =>
+    withLoopDevice({ size: 8 * MIB, fill: "zeros" }, async (device) => {
+      const old = Buffer.concat([Buffer.alloc(MIB), noise(0, 7 * MIB)]);
+      fs.writeFileSync(device, old);
+      const stream = Readable.from([partitionedDisk(16 * MIB).subarray(0, MIB), noise(1, 15 * MIB)]);
+      await assert.rejects(convert(stream, device, { force: true }), { code: "TARGET_TOO_SMALL" });
+      assert.ok(fs.readFileSync(device).equals(old));
+    }));
+
   it("is not touched for a local file whose listed checksum of the unpacked file differs", () =>
     withOldBytes(async (device, image) => {
       execSync(`gzip -k ${image}; echo ${"1".repeat(64)} image > ${image}.sum`);

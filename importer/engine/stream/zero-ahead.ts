@@ -14,7 +14,7 @@ import type { StreamBuffer } from "./stream-buffer.ts";
  * How many slots are read ahead before the device range that they cover is zeroed. It must be less than the total
  * number of slots. The last slots read are left out of that range, because they may hold a fixed VHD's gap and footer.
  */
-const SLOTS_AHEAD = 10;
+const SLOTS_AHEAD = 12;
 
 export class StreamZeroAhead {
   readonly #buffer: StreamBuffer;

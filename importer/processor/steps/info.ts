@@ -25,8 +25,8 @@ import { unwrapSource } from "../../sources/unwrap-source.ts";
 import { trace } from "../../system/trace.ts";
 import type { BaseTarget } from "../../targets/target.ts";
 
-/** A stream is buffered in 12 slots of 1 MiB. More slots cost memory and were no faster. */
-const SLOTS = 12;
+/** A stream is buffered in slots of 1 MiB. More slots cost memory and were no faster. */
+const SLOTS = 14;
 
 export async function info(context: Context): Promise<After<"Info">> {
   const { options, role, meter, activities } = context;
