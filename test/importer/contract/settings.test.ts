@@ -19,7 +19,7 @@ describe("settings", () => {
   it("list exactly the variables that the worker reads", () => {
     const read = new Set<string>();
     const env = new Proxy<Record<string, string>>(
-      { PREALLOCATION: "true", IMPORTER_EXTRA_HEADER_0: "a: b", DECANT_CONTROLLER: "1" },
+      { IMPORTER_SOURCE: "registry", PREALLOCATION: "true", IMPORTER_EXTRA_HEADER_0: "a: b", DECANT_CONTROLLER: "1" },
       {
         get: (variables, name) => {
           read.add(String(name));
