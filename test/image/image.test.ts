@@ -45,6 +45,16 @@ const COMMON = {
 const skip =
   requireLoopDevices() || requireTools("runc", "nginx", "docker-registry", "mke2fs") || (await requireImageBase());
 
+/** Makes the pod's shared directory, and the root of a container image with one disk. */
+function prepareNodePull(folder: string) {
+  const [shared, guest] = ["shared", "guest"].map((name) => path.join(folder, name)) as [string, string];
+  for (const made of [shared, path.join(guest, "disk")]) fs.mkdirSync(made, { recursive: true });
+  fs.chmodSync(folder, 0o755);
+  fs.chownSync(shared, CONTAINER_USER, CONTAINER_USER);
+  fs.writeFileSync(path.join(guest, "disk", "my disk.qcow2"), sampleBytes(SAMPLE));
+  return { shared, guest };
+}
+
 describe("container image", { skip }, () => {
   let image: BuiltDecantImage;
   let root = "";
@@ -252,11 +262,7 @@ describe("container image", { skip }, () => {
   it("imports a mounted image as under CDI 1.67, with its own cdi-env-extractor", async () => {
     await withVolume(async (volume) => {
       await withFolder(async (folder) => {
-        const [shared, guest] = ["shared", "guest"].map((name) => path.join(folder, name)) as [string, string];
-        for (const made of [shared, path.join(guest, "disk")]) fs.mkdirSync(made, { recursive: true });
-        fs.chmodSync(folder, 0o755);
-        fs.chownSync(shared, CONTAINER_USER, CONTAINER_USER);
-        fs.writeFileSync(path.join(guest, "disk", "my disk.qcow2"), sampleBytes(SAMPLE));
+        const { shared, guest } = prepareNodePull(folder);
         const [extractor, volumes] = ["/shared/env-extractor", { "/shared": shared }];
         const copied = await run({ command: ["sh", "-c", `cp /usr/bin/cdi-env-extractor ${extractor}`], volumes });
         assert.equal(copied.status, 0, copied.output);
@@ -289,11 +295,7 @@ describe("container image", { skip }, () => {
   it("imports by node pull, with its own cdi-containerimage-server", async () => {
     await withVolume(async (volume) => {
       await withFolder(async (folder) => {
-        const [shared, guest] = ["shared", "guest"].map((name) => path.join(folder, name)) as [string, string];
-        for (const made of [shared, path.join(guest, "disk")]) fs.mkdirSync(made, { recursive: true });
-        fs.chmodSync(folder, 0o755);
-        fs.chownSync(shared, CONTAINER_USER, CONTAINER_USER);
-        fs.writeFileSync(path.join(guest, "disk", "my disk.qcow2"), sampleBytes(SAMPLE));
+        const { shared, guest } = prepareNodePull(folder);
         const port = "18100";
         const server = "/shared/server";
         const volumes = { "/shared": shared };
