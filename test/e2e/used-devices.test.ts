@@ -193,9 +193,11 @@ describe("a device", { skip }, () => {
     withLoopDevice({ size: 8 * MIB, fill: "zeros" }, async (device) => {
       const old = Buffer.concat([Buffer.alloc(MIB), noise(0, 7 * MIB)]);
       fs.writeFileSync(device, old);
-      const stream = Readable.from([partitionedDisk(16 * MIB).subarray(0, MIB), noise(1, 15 * MIB)]);
-      await assert.rejects(convert(stream, device, { force: true }), { code: "TARGET_TOO_SMALL" });
-      assert.ok(fs.readFileSync(device).equals(old));
+      for (const length of [15 * MIB, 9 * MIB]) {
+        const stream = Readable.from([partitionedDisk(16 * MIB).subarray(0, MIB), noise(1, length)]);
+        await assert.rejects(convert(stream, device, { force: true }), { code: "TARGET_TOO_SMALL" });
+        assert.ok(fs.readFileSync(device).equals(old));
+      }
     }));
 
   it("is not touched for a local file whose listed checksum of the unpacked file differs", () =>

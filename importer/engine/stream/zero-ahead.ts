@@ -2,7 +2,7 @@
  * Zeroes a range of a device before a raw stream's data is written to it, so that one request covers many short holes.
  * Nothing past the disk's end may be zeroed, and that end is unknown, so the range is read from the stream first.
  */
-import { alignDown } from "../../../formats/helpers/bytes.ts";
+import { alignDown, SECTOR } from "../../../formats/helpers/bytes.ts";
 import { MAX_TAIL_GAP, TAIL_LENGTH } from "../../../formats/disk-format.ts";
 import { splitZeros } from "../../io/zero-search.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
@@ -36,8 +36,18 @@ export class StreamZeroAhead {
     while (!buffer.ended && buffer.position < start + SLOTS_AHEAD * SLOT_LENGTH)
       await buffer.advance(this.#waitForSlot, SLOT_LENGTH, SLOTS_AHEAD);
     this.#end = Math.max(start, alignDown(Math.max(0, buffer.position - MAX_TAIL_GAP - TAIL_LENGTH), SLOT_LENGTH));
-    outlet.checkFits(this.#end);
+    // A gap has only zeros, so any later data belongs to the disk too.
+    const beforeFooter = alignDown(Math.max(0, buffer.position - TAIL_LENGTH), SLOT_LENGTH);
+    outlet.checkFits(this.#hasDataBefore(beforeFooter) ? beforeFooter : this.#end);
     await zeros.ahead([start, this.#end]);
+  }
+
+  /** Whether the sector that ends at `end` is buffered, and is not all zeros. */
+  #hasDataBefore(end: number): boolean {
+    const slot = this.#buffer.slotAt(end - 1);
+    if (slot === undefined || slot.isUnwritten) return false;
+    const bytes = this.#slab.view(slot.number).subarray(0, end - slot.start);
+    return bytes.subarray(-SECTOR).some((byte) => byte !== 0);
   }
 
   /**
