@@ -63,6 +63,11 @@ export interface WorkerConfig {
   readonly uuid: string | undefined;
   readonly backingFile: string | undefined;
   readonly checkpoint: Readonly<Record<"current" | "previous" | "final", string | undefined>>;
+  /** The stage that the volume holds, as JSON that is not yet validated. */
+  readonly lastStage: string | undefined;
+  /** The URI of a copy appliance's export of a VMware disk. */
+  readonly nbdConnection: string | undefined;
+  readonly nbdCertDir: string;
   /** The socket of an nbdkit that serves a VMware disk. */
   readonly nbdkitSocket: string | undefined;
   readonly options: SharedOptions;
@@ -142,6 +147,9 @@ export function readConfig(
       previous: given("IMPORTER_PREVIOUS_CHECKPOINT"),
       final: given("IMPORTER_FINAL_CHECKPOINT"),
     }),
+    lastStage: given("DECANT_LAST_STAGE"),
+    nbdConnection: given("IMPORTER_VDDK_NBD_CONNECTION"),
+    nbdCertDir: given("DECANT_NBD_CERT_DIR") ?? settings.DECANT_NBD_CERT_DIR.default,
     nbdkitSocket: given("DECANT_NBDKIT_SOCKET"),
     options: Object.freeze(withMaxRate(readSharedOptions(env, parsed.options), readRate(text("DECANT_MAX_RATE")))),
   };

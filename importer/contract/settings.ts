@@ -71,9 +71,13 @@ export const settings = {
   IMPORTER_UUID: { meaning: "vddk: the virtual machine's UUID", default: "none" },
   IMPORTER_BACKING_FILE: { meaning: "vddk: path of the disk", default: "none" },
   IMPORTER_THUMBPRINT: { meaning: "vddk: thumbprint of the server's certificate", default: "none" },
-  IMPORTER_CURRENT_CHECKPOINT: { meaning: "vddk: the snapshot to copy whole; refused for imageio", default: "none" },
-  IMPORTER_PREVIOUS_CHECKPOINT: { meaning: "refused, since there are no warm imports", default: "none" },
-  IMPORTER_FINAL_CHECKPOINT: { meaning: "vddk: must be true if a snapshot is named", default: "none" },
+  IMPORTER_VDDK_NBD_CONNECTION: { meaning: "vddk: the nbd:// or nbds:// URI of the disk's export", default: "none" },
+  IMPORTER_CURRENT_CHECKPOINT: { meaning: "vddk, imageio: the snapshot to copy", default: "none" },
+  IMPORTER_PREVIOUS_CHECKPOINT: {
+    meaning: "vddk, imageio: the snapshot or change ID that the volume holds; only changes are copied",
+    default: "the whole disk is copied",
+  },
+  IMPORTER_FINAL_CHECKPOINT: { meaning: "true: no stage follows", default: "false" },
   DECANT_CONTROLLER: {
     meaning: "1: run by decant's controller; terminal errors exit with 0",
     default: "any controller",
@@ -124,12 +128,17 @@ export const settings = {
     default: "false, also if malformed",
   },
   DECANT_NBDKIT_SOCKET: { meaning: "vddk: Unix socket of your nbdkit", default: "none" },
+  DECANT_LAST_STAGE: {
+    meaning: "the stage that the volume holds, as JSON; a delta must follow it",
+    default: "the previous checkpoint is trusted",
+  },
   // The rest are for runtimes that cannot use CDI's paths and port.
   DECANT_DATA_DIR: { meaning: "directory of the filesystem volume", default: "/data" },
   DECANT_BLOCK_DEVICE: { meaning: "the block volume", default: "/dev/cdi-block-volume" },
   DECANT_SCRATCH_DIR: { meaning: "directory of the scratch volume", default: "/scratch" },
   DECANT_TERMINATION_LOG: { meaning: "file of the termination message", default: "/dev/termination-log" },
   DECANT_EXTRA_HEADERS_DIR: { meaning: "directory of secret headers", default: "/extraheaders" },
+  DECANT_NBD_CERT_DIR: { meaning: "directory of the PEM files for an nbds:// export", default: "/nbd-certs" },
   DECANT_METRICS_PORT: {
     meaning: "port of the metrics endpoint; 0 picks a free one",
     default: "8443",

@@ -11,6 +11,7 @@ import { cutBytes } from "./cut-bytes.ts";
 import { codeList, shortenWarnings, type ShownWarning } from "./disk-warnings.ts";
 import { archiveAdvice, failureText, type FailureSite } from "./failure-text.ts";
 import { consequences, errorCode, errorText, EXIT_OK, workerExit, type ErrorCode } from "./outcome.ts";
+import type { Stage } from "./stage.ts";
 import type { Throughput } from "./throughput.ts";
 import { withoutSecrets } from "./without-secrets.ts";
 
@@ -49,6 +50,7 @@ export interface TerminationMessage extends DiskFit {
   readonly deadlinePassed?: boolean | undefined;
   readonly vddkInfo?: { readonly Version: string; readonly Host: string } | undefined;
   readonly firmware?: Firmware | undefined;
+  readonly stage?: Stage | undefined;
   readonly throughput?: Throughput | undefined;
   /** The warnings about the disk. They get the room that everything else leaves. */
   readonly warnings?: readonly ShownWarning[] | undefined;
@@ -64,6 +66,7 @@ export interface ImportResult extends DiskFit {
   readonly preallocationApplied: boolean;
   readonly labels?: Readonly<Record<string, string>>;
   readonly firmware?: Firmware | undefined;
+  readonly stage?: Stage | undefined;
   readonly throughput?: Throughput | undefined;
   readonly warnings?: readonly ShownWarning[];
   readonly vddkInfo?: TerminationMessage["vddkInfo"];
@@ -201,6 +204,7 @@ function serialise(fields: TerminationMessage, message: string): string {
     sharedFilesystem: fields.sharedFilesystem,
     zerosWritten: fields.zerosWritten,
     firmware: fields.firmware,
+    stage: fields.stage,
     throughput: fields.throughput,
     warnings: fields.warnings,
     labels,

@@ -1,0 +1,37 @@
+/**
+ * What worker and controller share about a multi-stage import, whose first stage copies a disk and whose later stages
+ * apply deltas to that copy.
+ */
+
+/** A finished stage. The worker reports it, and the controller passes it to the next worker as JSON. */
+export interface Stage {
+  /** The stage's current checkpoint. */
+  readonly checkpoint: string;
+  /** vSphere's change ID of the disk in that snapshot. */
+  readonly changeId?: string | undefined;
+  /** The size of the source's disk, in bytes. */
+  readonly size: number;
+}
+
+/** The longest checkpoint or change ID, in characters. Both fit into a termination message. */
+export const MAX_CHECKPOINT_LENGTH = 256;
+
+/** CDI's names for the files with which a worker connects to an `nbds://` server. They are also the Secret's keys. */
+export const NBD_TLS_FILES = { ca: "ca-cert.pem", cert: "client-cert.pem", key: "client-key.pem" } as const;
+
+/** @param value untrusted JSON. @returns undefined if it is not a stage */
+export function knownStage(value: unknown): Stage | undefined {
+  const { checkpoint, changeId, size } = (value ?? {}) as Partial<Record<keyof Stage, unknown>>;
+  if (!isName(checkpoint) || typeof size !== "number" || !Number.isSafeInteger(size) || size < 0) return undefined;
+  if (changeId === undefined) return { checkpoint, size };
+  return isName(changeId) ? { checkpoint, changeId, size } : undefined;
+}
+
+function isName(value: unknown): value is string {
+  return typeof value === "string" && value !== "" && value.length <= MAX_CHECKPOINT_LENGTH;
+}
+
+/** Whether a delta since the checkpoint `previous` applies to the disk that `last` left. */
+export function followsStage(previous: string, last: Stage): boolean {
+  return previous === last.checkpoint || previous === last.changeId;
+}
