@@ -89,6 +89,9 @@ const ROWS = {
   importUuid: inherited(storage("import.uuid")),
   importBackingFile: inherited(storage("import.backingFile")),
   importThumbprint: inherited(storage("import.vddk.thumbprint")),
+  /** The URI of the NBD server that exports a `vddk` source's disk, and the Secret with its certificates. */
+  nbdConnection: users(storage("import.vddk.nbdConnection")),
+  nbdTlsSecret: users(storage("import.vddk.nbdTlsSecret")),
   importPodName: state(storage("import.importPodName"), "reset"),
   importRequiresScratch: state(storage("import.requiresScratch")),
   importRequiresDirectIo: state(storage("import.requiresDirectIo")),
@@ -110,6 +113,9 @@ const ROWS = {
   checkpointPrevious: inherited(storage("checkpoint.previous")),
   checkpointFinal: inherited(storage("checkpoint.final")),
   checkpointDone: state(storage("checkpoint.done"), "mirrored"),
+  /** A prefix, which a finished stage's checkpoint follows. The value is the UID of that stage's pod. */
+  checkpointCopied: state(storage("checkpoint.copied.")),
+  checkpointPodId: state(storage("checkpoint.pod.id")),
 
   running: state(storage("condition.running"), "mirrored", "reset"),
   runningMessage: state(storage("condition.running.message"), "mirrored", "reset"),
@@ -256,6 +262,10 @@ const ROWS = {
    * worker has failed terminally, and on a DataImportCron's DataVolume.
    */
   requestHash: state("decant.dev/request", "reset"),
+  /** On a PVC whose worker has failed terminally: a hash of that worker's NBD export. */
+  exportHash: state("decant.dev/export", "reset"),
+  /** On the PVC that a multi-stage import writes: its last finished stage and its own UID, as JSON. */
+  lastStage: state("decant.dev/last-stage"),
   /** On a PVC: the size in bytes that its DataVolume requested when the PVC was last sized. */
   sizedFor: state("decant.dev/sized-for"),
   /** Why provisioning of the last prime failed on the selected node. It is set on the pending target PVC. */
@@ -357,6 +367,9 @@ export const INSTANCETYPE_LABELS: readonly string[] = [
   "instancetype.kubevirt.io/default-preference",
   "instancetype.kubevirt.io/default-preference-kind",
 ];
+
+/** The worker's variable for the annotation `nbdConnection`. */
+export const NBD_VARIABLE = "IMPORTER_VDDK_NBD_CONNECTION";
 
 export const APP = "containerized-data-importer";
 export const MANAGED_BY = "cdi-controller";

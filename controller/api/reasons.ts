@@ -17,6 +17,8 @@ export const REASONS = [
   "ErrExceededQuota",
   "ErrChangeRefused",
   "ErrPlacement",
+  "InvalidVddkNbdConnection",
+  "CheckpointNotValid",
   "ImportTargetInUse",
   "UploadTargetInUse",
   "WaitingForTurn",

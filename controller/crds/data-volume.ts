@@ -9,7 +9,8 @@ import { dataVolumeSourceSchema } from "./source-schemas.ts";
 import { conditionsOf } from "./status-schemas.ts";
 import { changeRule, immutable, unchanged, unchangedRule, withChangeAdvice } from "./unchanged.ts";
 
-const MAX_CHECKPOINTS = 256;
+/** A year of hourly stages. With vSphere's change IDs they take 1 MB, of the 1.5 MiB that etcd allows an object. */
+const MAX_CHECKPOINTS = 8760;
 
 export const contentTypeSchema = oneOf(
   ["", "kubevirt", "archive"],
@@ -20,7 +21,7 @@ export const preallocationSchema = flag("Whether the disk is preallocated; the d
 
 const checkpoint = object(
   {
-    previous: text("The previous snapshot."),
+    previous: text("The snapshot or change ID of the previous stage. If empty, the whole disk is copied."),
     current: text("The snapshot of this stage."),
   },
   { required: ["previous", "current"] },

@@ -40,12 +40,11 @@ import { WITHOUT_CLAIM_POLICY, hasClaimPolicy } from "../kube/claim-policy.ts";
 import { CDI_LEASE_NAME, isLive } from "../kube/leader.ts";
 import { activeCdi } from "../plan/cdi-config/plan-cdi.ts";
 import { authoritativeConfig } from "../plan/cdi-config/plan-config.ts";
-import { unsupportedSource } from "../plan/data-volume/target/unsupported.ts";
 import { providesDisks } from "../plan/storage-profile/capabilities.ts";
 import { checkBackups } from "./check-backups.ts";
 import { checkCrds } from "./check-crds.ts";
 import { checkGoingBack } from "./check-going-back.ts";
-import { checkImporter, findCdiController, usesDecant, usesExternalNbd } from "./check-importer.ts";
+import { checkImporter, findCdiController, usesDecant, needsVddk } from "./check-importer.ts";
 import { checkManagers } from "./check-managers.ts";
 import { checkSettings } from "./check-settings.ts";
 import { listAll, namesOf, notPermitted, type Check, type Client } from "./check.ts";
@@ -341,12 +340,7 @@ async function checkSwitch(client: Client, now: Date): Promise<readonly Check[]>
       dataVolumes.filter(lacksGrant),
       `After the switch, a user who may clone their source runs kubectl annotate dv NAME ${ANNOTATIONS.cloneGrant}=renew`,
     ],
-    [
-      "multi-stage imports",
-      dataVolumes.filter(({ spec }) => unsupportedSource(spec) !== undefined),
-      "Let CDI finish them",
-    ],
-    ["imports from external NBD servers", dataVolumes.filter(usesExternalNbd), "Let CDI finish them"],
+    ["warm imports that need VDDK", dataVolumes.filter(needsVddk), "Let CDI finish them"],
     [
       "crons of image streams",
       crons.filter(({ spec }) => spec.template.spec.source?.registry?.imageStream),

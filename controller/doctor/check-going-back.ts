@@ -37,6 +37,8 @@ export async function checkGoingBack(client: Client): Promise<readonly Check[]> 
   const disks = await inspectDisks(client, dataVolumes).catch((error: unknown) => void notPermitted(error));
   const rows = {
     "unfinished DataVolumes": disks?.unfinished.filter(selectsDisk),
+    // CDI would start again at the first checkpoint, since only the last finished one is marked as copied.
+    "warm migrations": disks?.unfinished.filter(({ spec }) => (spec.checkpoints?.length ?? 0) > 1),
     DataImportCrons: crons.filter(({ spec: { template, schedule } }) => {
       const { registry, pvc } = template.spec.source ?? {};
       // CDI copies the schedule into a CronJob, where Kubernetes refuses a time zone.

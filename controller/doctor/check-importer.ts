@@ -5,7 +5,7 @@ import type { Cdi, DataVolume } from "../api/cdi.ts";
 import { CACHED_KINDS, DEPLOYMENT, type Kind } from "../api/kinds.ts";
 import type { Deployment, KubeObject } from "../api/kube.ts";
 import { GROUP } from "../api/names.ts";
-import { unsupportedSource } from "../plan/data-volume/target/unsupported.ts";
+import { missingExport } from "../plan/data-volume/target/unsupported.ts";
 import { listAll, namesOf, type Check, type Client } from "./check.ts";
 
 const OPENSTACK_POPULATORS: Kind = {
@@ -39,9 +39,6 @@ const OLDEST_MINOR_VERSION = 60;
 /** A later CDI may give its importer another environment, as 1.67 did. */
 const NEWEST_MINOR_VERSION = 67;
 
-/** With this annotation, CDI reads a VMware disk from another program's NBD server. */
-const EXTERNAL_NBD = `${GROUP}/storage.import.vddk.nbdConnection`;
-
 /** CDI 1.63 changed how it subtracts the filesystem overhead. The worker always uses the new formula. */
 const SAME_SIZES_MINOR_VERSION = 63;
 
@@ -49,6 +46,9 @@ const LARGER_DISKS: Check = {
   name: "disks on filesystem volumes",
   found: `0.3 % larger than those of a CDI before 1.${SAME_SIZES_MINOR_VERSION}, which cannot clone them to a block volume of the requested size`,
 };
+
+/** A plan does not say whether it will use VDDK. */
+const CHECK_PLANS = "Check that those from vSphere use the copy appliance, as in docs/tasks/warm-migration.md";
 
 const IMAGE_NAME = /^[\w.:/@-]{1,400}/;
 
@@ -76,7 +76,6 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
   const unfinished = (await listAll<DataVolume>(client, CACHED_KINDS.DataVolume)).filter(
     ({ status }) => status?.phase !== "Succeeded",
   );
-  const stages = unfinished.filter(({ spec }) => unsupportedSource(spec) !== undefined);
   const [cdi] = await listAll<Cdi>(client, CACHED_KINDS.CDI);
   const [version = "unknown"] = /^[\w.+-]{1,63}/.exec(cdi?.status?.observedVersion ?? "") ?? [];
   const plans = (await listAll<ForkliftPlan>(client, FORKLIFT_PLANS)).filter(
@@ -89,8 +88,8 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
   const checks = [
     ...checkVersion(version),
     unsupported("OpenStack populators", await listAll(client, OPENSTACK_POPULATORS)),
-    unsupported("multi-stage (warm) imports", [...stages, ...plans]),
-    unsupported("external NBD servers", unfinished.filter(usesExternalNbd)),
+    unsupported("warm imports that need VDDK", unfinished.filter(needsVddk)),
+    ...(plans.length === 0 ? [] : [{ name: "warm plans", found: namesOf(plans), remedy: CHECK_PLANS }]),
     ...(usesDecant(controller, "OVIRT_POPULATOR_IMAGE")
       ? [
           {
@@ -114,8 +113,8 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
   ];
 }
 
-export function usesExternalNbd(dataVolume: DataVolume): boolean {
-  return Boolean(dataVolume.metadata.annotations?.[EXTERNAL_NBD]);
+export function needsVddk({ metadata, spec }: DataVolume): boolean {
+  return missingExport(spec, metadata.annotations ?? {}) !== undefined;
 }
 
 function minorOf(version: string): number | undefined {

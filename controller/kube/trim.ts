@@ -13,7 +13,7 @@ import type {
   PodCondition,
   PodVolume,
 } from "../api/kube.ts";
-import { ANNOTATIONS, LAST_APPLIED } from "../api/names.ts";
+import { ANNOTATIONS, LAST_APPLIED, NBD_VARIABLE } from "../api/names.ts";
 import { endTime, hasEnded, hasPodRole, isReadOnly } from "../api/pods.ts";
 import { WORKER_ANNOTATIONS } from "../api/worker-annotations.ts";
 import { defined } from "../api/defined.ts";
@@ -109,6 +109,7 @@ function lastToEnd(pod: Pod): ContainerStatus | undefined {
 const READ_VARIABLES: readonly string[] = [
   "OWNER_UID",
   "CACHE_MODE",
+  NBD_VARIABLE,
   ...WORKER_ANNOTATIONS.map(({ variable }) => variable),
 ];
 

@@ -4,8 +4,16 @@
  */
 import type { DataVolume } from "../api/cdi.ts";
 import type { Claim, KubeObject, Pod, Volume } from "../api/kube.ts";
-import { isTerminating } from "../api/metadata.ts";
-import { CONFIG_NAME, GROUP, operationOfKind, POPULATOR_KINDS, populatorSourceName, LABELS } from "../api/names.ts";
+import { annotationsOf, isTerminating } from "../api/metadata.ts";
+import {
+  ANNOTATIONS,
+  CONFIG_NAME,
+  GROUP,
+  operationOfKind,
+  POPULATOR_KINDS,
+  populatorSourceName,
+  LABELS,
+} from "../api/names.ts";
 import { isControlledBy } from "../api/ownership.ts";
 import { POD_ROLES, isWorker, hasEnded } from "../api/pods.ts";
 import type { ClusterCache } from "../kube/cache.ts";
@@ -109,11 +117,10 @@ function orphansOf(
   const own = target === undefined ? [] : [target, ...primes.filter((prime) => isControlledBy(prime, target))];
   return [...new Set([...own, ...primes.filter(isTerminating)])].flatMap((claim) => {
     const writers = cache.pods.by("owner", claim.metadata.uid ?? "").filter((pod) => pod !== worker && isWriter(pod));
-    // These other writer pods count as orphans while they run. One that has ended may have been retained for its log,
-    // so it counts only if its PVC is being deleted.
-    return writers.filter(
-      (pod) => pod.metadata.namespace === claim.metadata.namespace && (isTerminating(claim) || !hasEnded(pod)),
-    );
+    // These other writer pods count as orphans while they run. One that has ended may be retained for its log, until
+    // its PVC is being deleted.
+    const retains = annotationsOf(claim)[ANNOTATIONS.podRetain] === "true" && !isTerminating(claim);
+    return writers.filter((pod) => pod.metadata.namespace === claim.metadata.namespace && !(retains && hasEnded(pod)));
   });
 }
 

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-f6e2c82db753
+    decant.dev/schema: 18000-19c9afe8ab02
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -797,7 +797,7 @@ spec:
                         checkpoints:
                           type: array
                           description: The stages of a multi-stage import.
-                          maxItems: 256
+                          maxItems: 8760
                           items:
                             type: object
                             required:
@@ -806,7 +806,7 @@ spec:
                             properties:
                               previous:
                                 type: string
-                                description: The previous snapshot.
+                                description: The snapshot or change ID of the previous stage. If empty, the whole disk is copied.
                                 maxLength: 4096
                               current:
                                 type: string

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-d81961aedb11
+    decant.dev/schema: 18000-9e0a105031b1
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -749,7 +749,7 @@ spec:
                 checkpoints:
                   type: array
                   description: The stages of a multi-stage import.
-                  maxItems: 256
+                  maxItems: 8760
                   items:
                     type: object
                     required:
@@ -758,7 +758,7 @@ spec:
                     properties:
                       previous:
                         type: string
-                        description: The previous snapshot.
+                        description: The snapshot or change ID of the previous stage. If empty, the whole disk is copied.
                         maxLength: 4096
                       current:
                         type: string

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-650382fdc6e1
+    decant.dev/schema: 18000-7c49f791c81c
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -320,7 +320,7 @@ spec:
                 checkpoints:
                   type: array
                   description: The stages of a multi-stage import.
-                  maxItems: 256
+                  maxItems: 8760
                   items:
                     type: object
                     required:
@@ -329,7 +329,7 @@ spec:
                     properties:
                       previous:
                         type: string
-                        description: The previous snapshot.
+                        description: The snapshot or change ID of the previous stage. If empty, the whole disk is copied.
                         maxLength: 4096
                       current:
                         type: string

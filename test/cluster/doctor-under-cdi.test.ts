@@ -127,11 +127,11 @@ describe("a cluster with CDI", { skip }, () => {
     const spec = { source: { http: null, vddk }, checkpoints: [{ previous: "", current: "1" }] };
     await create("DataVolume", { metadata: { name: "staged" }, spec });
     const annotations = { "cdi.kubevirt.io/storage.import.vddk.nbdConnection": "nbd://nbd.example.org" };
-    await create("DataVolume", { metadata: { name: "nbd", annotations }, spec: { source: spec.source } });
-    await assertUnsafe(/^! external NBD servers .* used by default\/nbd$/m);
-    assert.match((await report()).stdout, /^ {2}imports from external NBD servers +default\/nbd$/m);
+    await create("DataVolume", { metadata: { name: "nbd", annotations }, spec });
+    await assertUnsafe(/^! warm imports that need VDDK .* used by default\/staged$/m);
+    assert.match((await report()).stdout, /^ {2}warm imports that need VDDK +default\/staged$/m);
     await assertUnsafe(/^! OpenStack populators .* default\/glance$/m);
-    await assertUnsafe(/^! multi-stage .* used by default\/staged, default\/warm$/m);
+    await assertUnsafe(/^! warm plans +default\/warm$/m);
   });
 
   it("hands over exactly decant's CRDs with the manual's command", () => {

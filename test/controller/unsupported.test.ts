@@ -14,7 +14,6 @@ const CDI = { apiGroup: "cdi.kubevirt.io", name: "there" };
 const VDDK = { url: "https://vcenter.example.org", uuid: "u", backingFile: "f", thumbprint: "t", secretRef: "s" };
 const HTTP = { source: { http: { url: "http://images.example.org/disk.qcow2" } } };
 const STAGES = [{ previous: "", current: "one" }];
-const IMAGEIO = { url: "https://engine.example.org/ovirt-engine/api", diskId: "d", secretRef: "s" };
 
 const CLAIM = {
   storageClassName: CSI_CLASS,
@@ -26,11 +25,11 @@ const SOURCES = [
   {
     name: "vddk",
     spec: { source: { vddk: VDDK }, checkpoints: STAGES, targetClaim: "claim-of-vddk" },
-    says: /Multi-stage/,
+    says: /copy appliance/,
   },
   {
     name: "stages",
-    spec: { source: { imageio: IMAGEIO }, checkpoints: STAGES, targetClaim: "claim-of-stages" },
+    spec: { ...HTTP, checkpoints: STAGES, targetClaim: "claim-of-stages" },
     says: /Multi-stage/,
   },
 ];
@@ -43,20 +42,9 @@ interface Row {
 }
 
 const ROWS: readonly Row[] = [
-  ...[CSI_CLASS, LOCAL_CLASS].flatMap((storageClass) => [
-    rowOf(
-      `an oVirt snapshot, ${storageClass}`,
-      { source: { imageio: IMAGEIO }, checkpoints: STAGES, finalCheckpoint: true },
-      /oVirt/,
-      storageClass,
-    ),
-    rowOf(
-      `a multi-stage import, ${storageClass}`,
-      { source: { imageio: IMAGEIO }, checkpoints: STAGES },
-      /Multi-stage/,
-      storageClass,
-    ),
-  ]),
+  ...[CSI_CLASS, LOCAL_CLASS].map((storageClass) =>
+    rowOf(`stages of an http source, ${storageClass}`, { ...HTTP, checkpoints: STAGES }, /Multi-stage/, storageClass),
+  ),
   {
     what: "a DataVolume whose dataSourceRef names a DataSource",
     object: dataVolume("names-data-source", { pvc: { ...CLAIM, dataSourceRef: { ...CDI, kind: "DataSource" } } }),

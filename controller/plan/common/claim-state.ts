@@ -19,13 +19,13 @@ import type { Claim } from "../../api/kube.ts";
 import { annotationsOf } from "../../api/metadata.ts";
 import { ANNOTATIONS, GROUP, operationOfKind, type Operation } from "../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../api/ownership.ts";
+import { hasStagesLeft, isOffloaded } from "./checkpoints.ts";
 import { findCondition } from "./condition-times.ts";
-import { hasStagesLeft } from "./import-annotations.ts";
 
 /** The operation that a target PVC asks for; undefined if decant is not meant to fill this PVC. */
 export function operationOf(target: Claim | undefined): Operation | undefined {
   const reference = target?.spec.dataSourceRef;
-  if (reference !== undefined) {
+  if (reference !== undefined && !isOffloaded(target)) {
     const isOurs = reference.apiGroup === GROUP && reference.namespace === undefined && reference.name !== "";
     return isOurs ? operationOfKind(reference.kind) : undefined;
   }

@@ -2,18 +2,17 @@
  * Encodes an import request as annotations, from which the worker pod is built. They go on the PVC to fill: the prime,
  * or the target if it is filled in place.
  */
-import type { Checkpoint, ContentType, ImportSource } from "../../api/cdi.ts";
+import type { ContentType, ImportSource } from "../../api/cdi.ts";
 import type { StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
+import { stageAnnotations, type Stages } from "./checkpoints.ts";
 
-export interface ImportRequest {
+export interface ImportRequest extends Stages {
   /** If this is undefined or names no known kind of source, nothing can be imported. */
   readonly source: ImportSource | undefined;
   /** Undefined means `kubevirt`: a disk image. */
   readonly contentType: ContentType | undefined;
   readonly preallocation: boolean;
-  readonly checkpoints?: readonly Checkpoint[] | undefined;
-  readonly finalCheckpoint?: boolean | undefined;
 }
 
 /** Annotations whose values may be empty or undefined. Such entries are dropped before the annotations are written. */
@@ -25,15 +24,10 @@ export function importAnnotations(request: ImportRequest): StringMap | undefined
   if (ofSource === undefined) return undefined;
   return withoutEmpty({
     ...ofSource,
-    ...checkpointAnnotations(request),
+    ...stageAnnotations(request, 0),
     [ANNOTATIONS.contentType]: request.contentType === "archive" ? "archive" : "kubevirt",
     [ANNOTATIONS.preallocationRequested]: String(request.preallocation),
   });
-}
-
-/** True for a multi-stage import whose finished stage is not the last. */
-export function hasStagesLeft(annotations: StringMap): boolean {
-  return annotations[ANNOTATIONS.checkpointCurrent] !== undefined && annotations[ANNOTATIONS.checkpointDone] !== "true";
 }
 
 function sourceAnnotations(source: ImportSource): OptionalAnnotations | undefined {
@@ -94,17 +88,6 @@ function endpointAnnotations(kind: string, { url, secretRef, certConfigMap }: En
     [ANNOTATIONS.importEndpoint]: url,
     [ANNOTATIONS.importSecret]: secretRef,
     [ANNOTATIONS.importCertConfigMap]: certConfigMap,
-  };
-}
-
-/** Annotations for the first stage of a multi-stage import; none without checkpoints. */
-function checkpointAnnotations({ checkpoints = [], finalCheckpoint = false }: ImportRequest): OptionalAnnotations {
-  const [first] = checkpoints;
-  if (first === undefined) return {};
-  return {
-    [ANNOTATIONS.checkpointCurrent]: first.current,
-    [ANNOTATIONS.checkpointPrevious]: first.previous,
-    [ANNOTATIONS.checkpointFinal]: String(finalCheckpoint && checkpoints.length === 1),
   };
 }
 

@@ -30,7 +30,10 @@ const STATE = new Set(annotationsThatAre("state"));
 
 /** The annotations that an object inherits from its DataVolume or template. */
 export function withoutState(annotations: StringMap = {}): StringMap {
-  return filterKeys(withoutTracking(annotations), (name) => !STATE.has(name));
+  return filterKeys(
+    withoutTracking(annotations),
+    (name) => !STATE.has(name) && !name.startsWith(ANNOTATIONS.checkpointCopied),
+  );
 }
 
 /** @param metadata labels or annotations */

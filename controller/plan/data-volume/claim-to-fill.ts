@@ -10,6 +10,7 @@ import type { Claim } from "../../api/kube.ts";
 import { annotationsOf } from "../../api/metadata.ts";
 import { ANNOTATIONS, operationOfKind, primeName, type Operation } from "../../api/names.ts";
 import { isControlledBy } from "../../api/ownership.ts";
+import { isOffloaded } from "../common/checkpoints.ts";
 import { operationOf } from "../common/claim-state.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 
@@ -29,7 +30,7 @@ export function requestedOperation({ spec: { source, sourceRef } }: DataVolume):
 
 export function fillPath(target: Claim): FillPath {
   if (operationOf(target) === undefined) return "none";
-  return target.spec.dataSourceRef === undefined ? "in-place" : "populator";
+  return target.spec.dataSourceRef === undefined || isOffloaded(target) ? "in-place" : "populator";
 }
 
 /** The namespace and name of a target's prime, whether or not it exists. */

@@ -30,8 +30,8 @@ export interface ObservedDataVolume {
   /** The worker pod that writes the prime, or the target if there is no prime. */
   readonly worker: Pod | undefined;
   /**
-   * Worker pods that nothing else would delete. Either their PVC now asks for another operation, or they mount the
-   * terminating prime of a deleted target of this name. In the second case the garbage collector is stuck: it deletes
+   * Worker pods that nothing else would delete. Either their PVC now asks for another operation or stage, or they mount
+   * the terminating prime of a deleted target of this name. In the second case the garbage collector is stuck: it deletes
    * the pod only after the prime, which stays while the pod mounts it.
    */
   readonly orphans: readonly Pod[];

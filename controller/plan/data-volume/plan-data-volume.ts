@@ -34,6 +34,7 @@ import { reportStrandedVolume } from "./stranded-volume.ts";
 import { planTarget } from "./target/target.ts";
 import { dropDisposableVolumes, protectTemporaryVolumes } from "./temporary-volume.ts";
 import { planUpload } from "./upload/plan-upload.ts";
+import { planNextStage } from "./worker/next-stage.ts";
 import { planWorker } from "./worker/plan-worker.ts";
 
 /** Each step sees the effects of the earlier ones, so both the groups and their steps run in this order. */
@@ -86,7 +87,7 @@ function planFill(draft: DataVolumeDraft): void {
   if (operation === "clone") return planClone(draft);
   if (operation === "upload") return planUpload(draft);
   planPrime(draft);
-  planWorker(draft);
+  if (!planNextStage(draft)) planWorker(draft);
 }
 
 function untrackTarget(draft: DataVolumeDraft): void {

@@ -8,3 +8,7 @@ export const WORDING = {
   upload: { title: "Upload", past: "uploaded" },
   clone: { title: "Clone", past: "cloned" },
 } as const satisfies Record<Operation, { title: string; past: string }>;
+
+export function pausedText(claimName: string): string {
+  return `Multistage import into PVC ${claimName} is paused`;
+}

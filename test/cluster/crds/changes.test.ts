@@ -239,6 +239,21 @@ describe("an update of a custom resource", { skip }, () => {
     assert.deepEqual(status, { conditions: [{ type: "Ready", status: "False" }] });
   });
 
+  it("DataVolume: takes a year of hourly checkpoints", async () => {
+    const previous = "52 de c0 d9 b9 43 9d 10-61 d5 4c 1b e9 7b 65 63/123456";
+    const checkpoints = Array.from({ length: 365 * 24 }, (_, at) => ({ previous, current: `snapshot-${1e6 + at}` }));
+    const spec = { source: { http: null, vddk: VDDK }, checkpoints: checkpoints.slice(0, -1) };
+    await api.request(
+      "POST",
+      apiPathOf("DataVolume"),
+      changed(goodObject("DataVolume"), { metadata: { name: "year" }, spec }),
+    );
+    const place = `${apiPathOf("DataVolume")}/year`;
+    await api.request("PATCH", place, { spec: { checkpoints, finalCheckpoint: true } });
+    const stored = await api.request("PATCH", `${place}/status`, { status: { phase: "Paused" } });
+    assert.deepEqual(stored.spec.checkpoints, checkpoints);
+  });
+
   /** Writes the whole object back, as a client does that has read it. */
   async function replace(object: Sample, patch: object): Promise<void> {
     const { kind, metadata } = object;

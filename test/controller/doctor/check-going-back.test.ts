@@ -17,6 +17,7 @@ import {
   goldenCluster,
 } from "../../support/cluster/simulation/objects.ts";
 import { ApiError } from "../../../controller/kube/api-error.ts";
+import { IMAGEIO } from "../../support/cluster/simulation/warm-migration.ts";
 
 const waiting = (name, from, annotations?) => dataVolumeIn(TEAM, name, from, WAITING_CSI_CLASS, annotations);
 
@@ -47,6 +48,15 @@ describe("checkGoingBack", () => {
     assert.deepEqual(rows, [
       { name: "clones across namespaces", found: "team/pvc, team/snapshot, team/outward, team/future" },
     ]);
+  });
+
+  it("lists a warm migration that is past its first stage", async () => {
+    const checkpoints = [
+      { previous: "", current: "one" },
+      { previous: "one", current: "two" },
+    ];
+    const rows = await rowsFor(waiting("warm", { source: IMAGEIO, checkpoints }));
+    assert.deepEqual(rows, [{ name: "warm migrations", found: "team/warm" }]);
   });
 
   it("lists no restored disk for deletion, and names the one that CDI may overwrite", async () => {

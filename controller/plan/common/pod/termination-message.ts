@@ -4,6 +4,7 @@
  */
 import { knownWarnings } from "../../../../importer/contract/disk-warnings.ts";
 import { consequences, type ErrorCode } from "../../../../importer/contract/outcome.ts";
+import { knownStage } from "../../../../importer/contract/stage.ts";
 import {
   MAX_MESSAGE_LENGTH,
   knownFirmware,
@@ -38,7 +39,11 @@ export function parseTermination(text: string | undefined): TerminationMessage |
     ...(isSize(requiredSize) ? { requiredSize } : {}),
     ...(sharedFilesystem === true ? { sharedFilesystem } : {}),
     ...(zerosWritten === true ? { zerosWritten } : {}),
-    ...defined({ firmware, throughput: reportableThroughput(parsed["throughput"]) }),
+    ...defined({
+      firmware,
+      stage: knownStage(parsed["stage"]),
+      throughput: reportableThroughput(parsed["throughput"]),
+    }),
     ...("warnings" in parsed ? { warnings: knownWarnings(parsed["warnings"]) } : {}),
     ...(terminal === true ? { terminal } : {}),
   };

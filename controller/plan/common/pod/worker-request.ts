@@ -130,7 +130,7 @@ export function isBlankDevice(claim: Claim): boolean {
   return claim.spec.volumeMode === "Block" && source === "none" && !preallocation;
 }
 
-/** True for a stage of a multi-stage import, which is not supported. */
+/** True for a stage of a multi-stage import. A whole copy that is final is an ordinary import of a snapshot. */
 export function isStage({ checkpoint: { current, previous, final } }: WorkerRequest): boolean {
   return current !== "" && (final !== "true" || previous !== "");
 }

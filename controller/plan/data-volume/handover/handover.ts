@@ -10,6 +10,7 @@ import type { Claim, ObjectMeta, ObjectReference, Volume } from "../../../api/ku
 import { joinPatches, type MergePatch } from "../../../api/merge-patch.ts";
 import { annotationsOf, isMarked, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { holdsStage } from "../../common/checkpoints.ts";
 import { diskState, isFilled } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
 import { warnOnce } from "../claim-events.ts";
@@ -31,7 +32,8 @@ export function planHandover(draft: DataVolumeDraft): void {
   if (target.status?.phase === "Bound") {
     const { lookup } = draft.observed;
     if (prime?.metadata.uid === undefined || haveSameVolume(target, prime)) finishHandover(draft, target, prime);
-    else if (isFilled(prime) || diskState(target, lookup) !== "finished") warnOfOtherVolume(draft, target, prime);
+    else if (isFilled(prime) || holdsStage(prime) || diskState(target, lookup) !== "finished")
+      warnOfOtherVolume(draft, target, prime);
     // The target is already finished, so this unfilled prime is a leftover that a previous controller leader created
     // too late.
     else deleteData(draft, prime, { madeFor: "target", cause: "retired" }, lookup);

@@ -9,6 +9,7 @@ import type { Claim, StringMap } from "../../../api/kube.ts";
 import { annotationsOf, filterKeys } from "../../../api/metadata.ts";
 import { ANNOTATIONS, annotationsThatAre } from "../../../api/names.ts";
 import type { MapChange } from "../../common/action-list.ts";
+import { copiedName, isPaused, replaceCopied } from "../../common/checkpoints.ts";
 import { isFilled, operationOf } from "../../common/claim-state.ts";
 import { recordedCodes } from "../../common/disk-warnings.ts";
 import { firmwareHint } from "../../common/firmware-hint.ts";
@@ -18,7 +19,7 @@ import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { mayGainSpace } from "../scratch-shortage.ts";
 import { mayDisplaceDisk } from "../upload/upload-scratch.ts";
-import { WORDING } from "../wording.ts";
+import { WORDING, pausedText } from "../wording.ts";
 
 const MIRRORED = annotationsThatAre("mirrored");
 
@@ -38,6 +39,7 @@ export function mirrorPrime(draft: DataVolumeDraft, target: Claim, prime: Claim)
   draft.annotate(target, {
     [ANNOTATIONS.prime]: operation === "upload" && isFilled(prime) ? undefined : prime.metadata.name,
     ...Object.fromEntries(MIRRORED.map((name) => [name, withinLimit(from[name])])),
+    ...replaceCopied(target, lastCopied(prime)),
     [ANNOTATIONS.populatorProgress]: operation === "upload" ? undefined : progressOf(draft.observed, from, before),
     // A clone's target also has the codes of its source.
     [ANNOTATIONS.warnings]: recordedCodes(operation === "clone" ? target : undefined, prime),
@@ -53,8 +55,16 @@ export function mirrorPrime(draft: DataVolumeDraft, target: Claim, prime: Claim)
   const prefix = operation === "import" ? operation : title;
   if (phase === "Failed")
     claimEvent(draft, target, "Warning", `${prefix}Failed`, `Failed to ${operation} into PVC ${name}`);
-  if (phase === "Succeeded")
+  if (isPaused(prime)) claimEvent(draft, target, "Normal", "ImportPaused", pausedText(name));
+  else if (phase === "Succeeded")
     claimEvent(draft, target, "Normal", `${prefix}Succeeded`, `Successfully ${past} into PVC ${name}`);
+}
+
+/** Forklift looks for the current stage's annotation on the target. */
+function lastCopied(prime: Claim): StringMap {
+  const name = copiedName(annotationsOf(prime)[ANNOTATIONS.checkpointCurrent] ?? "");
+  const podUid = withinLimit(annotationsOf(prime)[name]);
+  return podUid === undefined ? {} : { [name]: podUid };
 }
 
 /** Truncates a value, since a user may have written one that is too long for the target's annotations. */

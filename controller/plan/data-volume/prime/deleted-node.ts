@@ -5,7 +5,8 @@ import { storageSource } from "../../../api/clone-source.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { operationOf } from "../../common/claim-state.ts";
+import { holdsStage } from "../../common/checkpoints.ts";
+import { isFilled, operationOf } from "../../common/claim-state.ts";
 import { awaitedNode } from "../../common/pod/running-state.ts";
 import { NODE_POLL_MS, discard } from "../stalled-objects.ts";
 import { warnOnce } from "../claim-events.ts";
@@ -13,6 +14,7 @@ import { claimToFill, fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { hasTerminalError, isRetryDue } from "../worker/retry.ts";
+import { removeWorker } from "../worker/worker-removal.ts";
 import { wantsPrime } from "./prime.ts";
 
 /**
@@ -55,6 +57,13 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
     const remedy = `Let it join, or remove the annotation ${ANNOTATIONS.selectedNode} from the DataVolume`;
     return waitForUser(draft, target, `Node ${node} does not exist. ${remedy}`);
   }
+  if (holdsStage(prime)) {
+    // The copy cannot be made again, so the scheduler looks for a node that reaches its volume.
+    for (const claim of pinned)
+      if (claim !== undefined) draft.annotate(claim, { [ANNOTATIONS.selectedNode]: undefined });
+    if (observed.worker !== undefined) removeWorker(draft, observed.worker);
+    return true;
+  }
   if (prime !== undefined && pinned.includes(prime)) {
     // An upload may have finished without its pod reporting it. Only the user can send the data again, so keep the
     // prime.
@@ -87,10 +96,5 @@ function waitForUser(draft: DataVolumeDraft, target: Claim, message: string): tr
 }
 
 function holdsDisk(prime: Claim): boolean {
-  // Check the pod phase instead of calling isFilled, which requires the final stage. A multi-stage import that CDI
-  // began holds data worth keeping after any finished stage.
-  return (
-    annotationsOf(prime)[ANNOTATIONS.podPhase] === "Succeeded" ||
-    (storageSource(prime) !== undefined && prime.status?.phase === "Bound")
-  );
+  return isFilled(prime) || (storageSource(prime) !== undefined && prime.status?.phase === "Bound");
 }

@@ -9,6 +9,7 @@ import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
 import { ageMs } from "../../../api/time.ts";
+import { holdsStage } from "../../common/checkpoints.ts";
 import { diskState, isFilled } from "../../common/claim-state.ts";
 import { isSameDisk } from "../../common/pod/worker-request.ts";
 import { bindsImmediately } from "../../common/storage-class.ts";
@@ -21,7 +22,8 @@ import type { DataVolumeDraft } from "../draft.ts";
 import { reservedVolume } from "../handover/volume-reservation.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { hasGeneratedSource } from "../target/take-over.ts";
-import { SOURCE_NOT_SUPPORTED, unsupportedSource } from "../target/unsupported.ts";
+import { SOURCE_NOT_SUPPORTED, missingExport, unsupportedSource } from "../target/unsupported.ts";
+import { userAnnotations } from "../user-annotations.ts";
 import { RESET_WORKER_STATE } from "../worker/retry.ts";
 import { primeClaim } from "./prime-claim.ts";
 import { primeReadiness, refusedNode } from "./readiness.ts";
@@ -64,7 +66,7 @@ export function planPrime(draft: DataVolumeDraft): void {
       const message = `VolumeImportSource ${source.metadata.name} is for PVC ${targetClaim} alone: create it again without targetClaim`;
       return warnOnce(draft, target, REASON, message);
     }
-    const unsupported = unsupportedSource(source.spec);
+    const unsupported = unsupportedSource(source.spec) ?? missingExport(source.spec, userAnnotations(draft.observed));
     if (unsupported !== undefined) return warnOnce(draft, target, SOURCE_NOT_SUPPORTED, unsupported);
   }
   const readiness = primeReadiness(target, cluster);
@@ -93,7 +95,7 @@ export function planPrime(draft: DataVolumeDraft): void {
 function hasReplacedSource(target: Claim, prime: Claim, { source, cluster, now }: ObservedDataVolume): boolean {
   if (source?.kind !== VOLUME_IMPORT_SOURCE || hasGeneratedSource(target) || ageMs(source, now) >= ageMs(prime, now))
     return false;
-  if (annotationsOf(prime)[ANNOTATIONS.podPhase] === "Succeeded") return false;
+  if (isFilled(prime) || holdsStage(prime)) return false;
   const wanted = primeClaim(target, source, cluster, undefined);
   return wanted !== undefined && !isSameDisk(annotationsOf(wanted), annotationsOf(prime));
 }

@@ -6,6 +6,7 @@ import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
 import type { Claim, KubeObject } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { holdsStage } from "../../common/checkpoints.ts";
 import { isFilled, isFilledOtherwise, operationOf } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
 import { errorCodeIn } from "../../common/pod/termination-message.ts";
@@ -26,6 +27,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   const { dataVolume, volume, lookup, worker } = observed;
   const claim = claimToFill(observed) ?? observed.target;
   if (claim === undefined || dataVolume === undefined || isFilled(claim) || isFilledOtherwise(observed)) return false;
+  if (holdsStage(claim)) return false;
   // A PV is reserved for the handover, or the worker has succeeded: the disk may be finished although the PVC does not
   // say so yet.
   if (observed.reserved.length > 0 || (worker && endingOf(worker)?.how) === "complete") return false;
@@ -83,6 +85,7 @@ export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolea
 function isStillToFill(observed: ObservedDataVolume): boolean {
   const { target } = observed;
   if (target === undefined || isFilled(claimToFill(observed) ?? target) || isFilledOtherwise(observed)) return false;
+  if (holdsStage(claimToFill(observed))) return false;
   if (fillPath(target) === "populator") return wantsPrime(target, observed);
   return fillPath(target) === "in-place" && !mayHoldRetainedDisk(target, observed);
 }

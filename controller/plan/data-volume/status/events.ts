@@ -11,7 +11,7 @@ import { findCondition, isSameState } from "../../common/condition-times.ts";
 import { SIZE_NOT_VALID, invalidSizeText } from "../../common/invalid-size.ts";
 import { parseObject } from "../../common/pod/termination-message.ts";
 import { SIZE_KEPT } from "../size/expand.ts";
-import { WORDING } from "../wording.ts";
+import { WORDING, pausedText } from "../wording.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import type { StatusView } from "./status-view.ts";
 
@@ -56,7 +56,7 @@ function phaseEvent(view: StatusView, phase: DataVolumePhase): StatusEvent | und
   const { name } = observed;
   const podPhase = annotations[ANNOTATIONS.podPhase];
   if (phase === "Succeeded") return successEvent(view);
-  if (phase === "Paused") return normal("ImportPaused", `Multistage import into PVC ${name} is paused`);
+  if (phase === "Paused") return normal("ImportPaused", pausedText(name));
   if (phase === "Failed" && claimPhase === "Lost") return warning("ErrClaimLost", lostText(view));
   const { title } = WORDING[view.operation];
   const isScheduled = phase === `${title}Scheduled`;

@@ -5,8 +5,8 @@
  * that phase by starting a pod to bind it.
  */
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { hasStagesLeft } from "../../common/checkpoints.ts";
 import { isCloned } from "../../common/claim-state.ts";
-import { hasStagesLeft } from "../../common/import-annotations.ts";
 import {
   bindsImmediately,
   findClass,
@@ -43,7 +43,7 @@ export const PHASES = [
 export type DataVolumePhase = (typeof PHASES)[number];
 
 /** The phases that are kept while the worker pod's phase is Unknown. */
-const IMPORTING: readonly DataVolumePhase[] = ["ImportScheduled", "ImportInProgress", "Paused"];
+const IMPORTING: readonly DataVolumePhase[] = ["ImportScheduled", "ImportInProgress"];
 
 /** The DataVolume's phase for each value of the target's clonePhase annotation. */
 const CLONE_PHASES: ReadonlyMap<string | undefined, DataVolumePhase> = new Map([
@@ -107,7 +107,9 @@ function importPhase(view: StatusView, before: DataVolumePhase | undefined): Dat
   if (podPhase === "Failed" && view.annotations[ANNOTATIONS.importFatalError] === "true") return "Failed";
   if (view.isTerminal) return "ImportInProgress";
   if (podPhase === "Succeeded") {
-    if (hasStagesLeft(view.annotations)) return "Paused";
+    // Storage offload marks its stage as finished before the PVC has a volume.
+    if (hasStagesLeft(view.annotations))
+      return view.path === "populator" || view.claimPhase === "Bound" ? "Paused" : undefined;
     return holdsData(view) ? "Succeeded" : "ImportInProgress";
   }
   if (podPhase === "Running") return "ImportInProgress";

@@ -20,7 +20,9 @@ export function progressOf(view: StatusView, phase: DataVolumePhase): string | u
   const { claim, path, before, annotations, observed } = view;
   if (claim === undefined) return before.progress;
   if (view.operation === "upload" || view.isPrePopulated) return UNKNOWN;
-  if (phase === "Succeeded" && path !== "none") return DONE;
+  if ((phase === "Succeeded" || phase === "Paused") && path !== "none") return DONE;
+  // Each stage counts from the start.
+  if (before.phase === "Paused") return UNKNOWN;
   if (path === "populator") return progressIn(annotations[ANNOTATIONS.populatorProgress]) ?? UNKNOWN;
   return progressIn(observed.progress) ?? progressIn(before.progress) ?? UNKNOWN;
 }

@@ -9,6 +9,7 @@ import type { Lookup } from "../../../api/kinds.ts";
 import type { Claim, StringMap } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, populatorSourceName, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
+import { hasStagesLeft, holdsStage, isOffloaded, isPaused } from "../../common/checkpoints.ts";
 import { diskState, operationOf } from "../../common/claim-state.ts";
 import { importAnnotations } from "../../common/import-annotations.ts";
 import { isSameDisk } from "../../common/pod/worker-request.ts";
@@ -21,6 +22,14 @@ import { adopt } from "./adoption.ts";
 import { contentTypeOf } from "./render-claim.ts";
 
 const REFUSED = "ErrClaimNotFilled";
+
+/** The annotations that identify a disk of vSphere or oVirt. */
+const SOURCE_DISK = [
+  ANNOTATIONS.importSource,
+  ANNOTATIONS.importUuid,
+  ANNOTATIONS.importBackingFile,
+  ANNOTATIONS.importDiskId,
+];
 
 /**
  * The problem that was reported in this pass if the DataVolume cannot continue to fill an unfinished PVC that it did
@@ -41,12 +50,14 @@ export function takeOver(draft: DataVolumeDraft, dataVolume: DataVolume, target:
   const { source, prime, worker } = draft.observed;
   if (source !== undefined && hasGeneratedSource(target)) adopt(draft, dataVolume, source);
   adopt(draft, dataVolume, target);
+  // A new PVC of storage offload comes from no backup.
+  const isNew = isOffloaded(target) && annotationsOf(target)[ANNOTATIONS.createdForDataVolume] === undefined;
   draft.annotate(target, {
     // A PVC from a backup has annotations about a worker that no longer exists, so reset them. Keep a terminal error:
-    // the user may since have filled that PVC by hand, and a new worker would overwrite it.
-    ...((prime ?? worker) === undefined && !hasTerminalError(target) ? RESET_WORKER_STATE : {}),
+    // the user may since have filled that PVC by hand, and a new worker would overwrite it. Keep a finished stage too.
+    ...((prime ?? worker) === undefined && !hasTerminalError(target) && !isPaused(target) ? RESET_WORKER_STATE : {}),
     [ANNOTATIONS.createdForDataVolume]: dataVolume.metadata.uid,
-    [ANNOTATIONS.takenOver]: "true",
+    ...(isNew ? {} : { [ANNOTATIONS.takenOver]: "true" }),
   });
 }
 
@@ -74,7 +85,7 @@ function asksForSameDisk(observed: ObservedDataVolume, dataVolume: DataVolume, t
   const { source, checkpoints, finalCheckpoint, pvc, storage } = dataVolume.spec;
   const [named, found] = [(pvc ?? storage)?.dataSourceRef, target.spec.dataSourceRef];
   if (named !== undefined) return named.kind === found?.kind && named.name === found.name;
-  if (found !== undefined && !hasGeneratedSource(target)) return false;
+  if (found !== undefined && !hasGeneratedSource(target) && !isOffloaded(target)) return false;
   const operation = requestedOperation(dataVolume);
   const contentType = contentTypeOf(dataVolume);
   if (operation !== operationOf(target) || contentType !== contentOf(target)) return false;
@@ -88,6 +99,9 @@ function asksForSameDisk(observed: ObservedDataVolume, dataVolume: DataVolume, t
   // A PVC that is filled in place has inherited its DataVolume's annotations.
   const inherited = fillPath(target) === "in-place" ? annotationsOf(dataVolume) : {};
   const requested = importRequestOf(observed);
+  // The PVC is at a later checkpoint than the first, which the next stage checks. Storage offload has its own Secret.
+  if (holdsStage(claimToFill(observed)))
+    return hasStagesLeft(wanted) && SOURCE_DISK.every((name) => requested?.[name] === wanted[name]);
   return requested === undefined || isSameDisk(requested, { ...inherited, ...wanted });
 }
 

@@ -25,6 +25,7 @@ import { preboundVolumes } from "./static-volumes.ts";
 import { targetClaim, usesPopulator, type Filling } from "./target-claim.ts";
 import {
   SOURCE_NOT_SUPPORTED,
+  missingExport,
   reportUnsupportedClaim,
   unsupportedOverlays,
   unsupportedReference,
@@ -179,7 +180,10 @@ function reportUnsupported(draft: DataVolumeDraft, dataVolume: DataVolume): bool
     unsupportedOverlays(dataVolume) ??
     unsupportedReference(externalReference(dataVolume));
   if (unsupported !== undefined) draft.problem(SOURCE_NOT_SUPPORTED, unsupported);
-  return unsupported !== undefined;
+  // This reason fails Forklift's plan with the message. At any other, Forklift would wait for ever.
+  const missing = missingExport(dataVolume.spec, annotationsOf(dataVolume));
+  if (missing !== undefined) draft.problem("ErrClaimNotValid", missing);
+  return (unsupported ?? missing) !== undefined;
 }
 
 function isImport(source: ImportSource | undefined): boolean {

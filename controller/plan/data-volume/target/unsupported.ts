@@ -2,25 +2,42 @@
  * Detects requests that CDI supports and this controller does not. They are reported at once, instead of starting a
  * worker that cannot succeed.
  */
+import { isDeepStrictEqual } from "node:util";
 import type { DataVolume } from "../../../api/cdi.ts";
-import type { Claim, DataReference } from "../../../api/kube.ts";
+import type { Claim, DataReference, StringMap } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, GROUP, operationOfKind } from "../../../api/names.ts";
+import type { Stages } from "../../common/checkpoints.ts";
 import { warnOnce } from "../claim-events.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 
 export const SOURCE_NOT_SUPPORTED = "SourceNotSupported";
 
-const STAGES_TEXT = "Multi-stage imports with checkpoints are not supported: import the whole disk";
-const OVIRT_TEXT =
-  "Checkpoints are not supported for oVirt (source imageio): import the whole disk, without checkpoints";
+export const NEEDS_APPLIANCE =
+  "A warm migration from vSphere needs Forklift's copy appliance, since decant has no VDDK. Turn on Forklift's " +
+  `feature_copy_appliance and remove its VDDK image, or name another NBD server in the annotation ${ANNOTATIONS.nbdConnection}`;
 
 type SourceRequest = Pick<DataVolume["spec"], "source" | "checkpoints" | "finalCheckpoint">;
 
 /** Why a source is not supported; undefined if it is. */
 export function unsupportedSource({ source, ...stages }: SourceRequest): string | undefined {
-  if (isStaged(stages)) return STAGES_TEXT;
-  return source?.imageio !== undefined && stages.checkpoints?.[0] !== undefined ? OVIRT_TEXT : undefined;
+  if (!isStaged(stages)) return undefined;
+  if ((source?.vddk ?? source?.imageio) === undefined) return "Multi-stage imports need a vddk or imageio source";
+  return invalidCheckpoints(stages);
+}
+
+/** A stage is known by its current checkpoint. Forklift may append an entry twice after an error, which does no harm. */
+export function invalidCheckpoints({ checkpoints = [] }: Stages): string | undefined {
+  const stages = checkpoints.filter((one, at) => !isDeepStrictEqual(one, checkpoints[at - 1]));
+  const names = new Set(stages.map(({ current }) => current));
+  if (names.size === stages.length && !names.has("")) return undefined;
+  return "Each checkpoint needs a value in its field current that no other has";
+}
+
+/** Why a warm migration from vSphere cannot start with these annotations; undefined for any other request. */
+export function missingExport(spec: SourceRequest, annotations: StringMap): string | undefined {
+  const isMissing = spec.source?.vddk !== undefined && isStaged(spec) && !annotations[ANNOTATIONS.nbdConnection];
+  return isMissing ? NEEDS_APPLIANCE : undefined;
 }
 
 /**
@@ -49,8 +66,8 @@ export function reportUnsupportedClaim(draft: DataVolumeDraft, claim: Claim): vo
 }
 
 /**
- * True for a multi-stage import. A single, final checkpoint is not one: it copies the whole disk (from VMware, as of
- * that snapshot).
+ * True for a multi-stage import. A single, final checkpoint is not one: it copies the whole disk as of that
+ * snapshot.
  */
 function isStaged({ checkpoints = [], finalCheckpoint = false }: SourceRequest): boolean {
   const [first] = checkpoints;

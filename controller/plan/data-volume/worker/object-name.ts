@@ -5,14 +5,20 @@
 import { joinName } from "../../../api/join-name.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { ANNOTATIONS, RECEIVER_PREFIX, type Operation } from "../../../api/names.ts";
+import { checkpointName } from "../../common/checkpoints.ts";
+import { isStage, readRequest } from "../../common/pod/worker-request.ts";
 import { operationOfFilled } from "../claim-to-fill.ts";
 
 export function workerName(claimName: string, operation: Operation = "import"): string {
   return joinName(operation === "import" ? "importer" : RECEIVER_PREFIX, claimName);
 }
 
+/** Each stage of a multi-stage import has its own name, so that its pod can be retained. */
 export function workerNameOf(claim: Claim): string {
-  return workerName(claim.metadata.name, operationOfFilled(claim));
+  const [request, operation] = [readRequest(claim), operationOfFilled(claim)];
+  const stage =
+    operation === "import" && isStage(request) ? `-checkpoint-${checkpointName(request.checkpoint.current)}` : "";
+  return workerName(claim.metadata.name + stage, operation);
 }
 
 /** The key of the PVC annotation that records the worker pod's name. */

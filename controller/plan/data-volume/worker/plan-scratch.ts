@@ -9,7 +9,7 @@ import { stopped } from "../../common/pod/running-state.ts";
 import { rejectedCreate, rejectionReason } from "../../common/rejection.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { hasScratch } from "./ending.ts";
-import { scratchName, workerNameOf } from "./object-name.ts";
+import { scratchName, workerName, workerNameOf } from "./object-name.ts";
 import { recordState } from "./record-state.ts";
 import { scratchClaim } from "./scratch-claim.ts";
 import { pinnedNode } from "./worker-placement.ts";
@@ -56,5 +56,6 @@ export function waitForScratchName(draft: DataVolumeDraft, claim: Claim, scratch
 /** Whether `scratch` belongs to the current or an earlier worker of `claim`. */
 export function isScratchOf(scratch: Claim, claim: Claim): boolean {
   const owner = controllerOf(scratch);
-  return owner?.kind === "Pod" && owner.name === workerNameOf(claim);
+  const isOfStage = owner?.name.startsWith(`${workerName(claim.metadata.name)}-checkpoint-`) === true;
+  return owner?.kind === "Pod" && (owner.name === workerNameOf(claim) || isOfStage);
 }

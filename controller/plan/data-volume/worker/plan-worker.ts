@@ -16,6 +16,7 @@ import { checkRetainedVolume } from "../target/retained-volume.ts";
 import { refusedTakeOver } from "../target/take-over.ts";
 import { currentRequest, isForCurrentRequest, recordOverrides } from "./current-request.ts";
 import { endingOf } from "./ending.ts";
+import { currentExport, exportHash, exportOfPod, hasOldAddress } from "./nbd-export.ts";
 import { planScratch, waitForScratchName } from "./plan-scratch.ts";
 import { isCorrected } from "./pod-lifecycle.ts";
 import { refreshProxyCopy } from "./proxy-config-map.ts";
@@ -61,15 +62,17 @@ export function planWorker(
 }
 
 /**
- * Whether the worker must be replaced: either the disk to import has changed, in which case the worker's result is
- * dropped, or it is a stranded pod of CDI, or it is failing and a setting has been corrected.
+ * Whether the worker must be replaced: either the disk to import or its address has changed, in which case the worker's
+ * result is dropped, or it is a stranded pod of CDI, or it is failing and a setting has been corrected.
  */
 function isOutdated(observed: ObservedDataVolume, claim: Claim, worker: Pod): boolean {
   if (!isForCurrentRequest(worker, observed, claim) || isStrandedReceiver(worker, claim, observed)) return true;
+  if (hasOldAddress(worker, observed, claim)) return true;
   if (endingOf(worker) !== undefined) return false;
   return isCorrected(observed, worker, () => ({
     overrides: currentRequest(observed, claim),
-    isRetried: isRetryDue(observed, claim),
+    isRetried:
+      isRetryDue(observed, claim) || exportHash(exportOfPod(worker)) !== exportHash(currentExport(observed, claim)),
     hasOtherPlacement: hasOutdatedPlacement(observed, claim, worker),
   }));
 }

@@ -11,6 +11,7 @@ import {
 import type { Claim } from "../../../api/kube.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { recordedCodes } from "../../common/disk-warnings.ts";
+import { readRequest } from "../../common/pod/worker-request.ts";
 import { operationOfFilled } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 
@@ -21,10 +22,11 @@ const MAX_TEXT_BYTES = 980;
 
 export function reportWarnings(draft: DataVolumeDraft, claim: Claim, warnings: readonly ShownWarning[]): void {
   const { dataVolume, target } = draft.observed;
-  const inherited = operationOfFilled(claim) === "clone" ? recordedCodes(target) : undefined;
-  draft.annotate(claim, {
-    [ANNOTATIONS.warnings]: [inherited, codeList(warnings)].filter(Boolean).join() || undefined,
-  });
+  // A delta leaves most of the disk as the earlier stages wrote it.
+  const isDelta = readRequest(claim).checkpoint.previous !== "";
+  const inherited = recordedCodes(operationOfFilled(claim) === "clone" ? target : isDelta ? claim : undefined);
+  const codes = new Set([inherited, codeList(warnings)].flatMap((list) => (list ? list.split(",") : [])));
+  draft.annotate(claim, { [ANNOTATIONS.warnings]: [...codes].join() || undefined });
   if (warnings.length === 0) return;
   const text = shortenWarnings(warnings, MAX_TEXT_BYTES).map(warningText).join("; ");
   draft.event(dataVolume ?? target ?? claim, "Warning", "DiskHasWarnings", `${LEAD}: ${text}`);

@@ -9,6 +9,7 @@ import { ANNOTATIONS, APP, LABELS } from "../../../api/names.ts";
 import { externalReason } from "../../../api/reasons.ts";
 import { sinceMs } from "../../../api/time.ts";
 import type { MapChange } from "../../common/action-list.ts";
+import { finishedStageAnnotations, isPaused } from "../../common/checkpoints.ts";
 import { stateWithWarning } from "../../common/pod/pod-warning.ts";
 import {
   COMPLETE,
@@ -26,9 +27,10 @@ import { parseTermination } from "../../common/pod/termination-message.ts";
 import { claimEvent } from "../claim-events.ts";
 import { operationOfFilled } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { WORDING } from "../wording.ts";
+import { WORDING, pausedText } from "../wording.ts";
 import { requestHash } from "./current-request.ts";
 import { endingOf, type Ending } from "./ending.ts";
+import { exportHash, exportOfPod } from "./nbd-export.ts";
 import { podNameAnnotation } from "./object-name.ts";
 import { replaceFailedPod } from "./pod-lifecycle.ts";
 import { recordState } from "./record-state.ts";
@@ -84,7 +86,6 @@ function keepingPullError(state: RunningState | undefined, claim: Claim): Runnin
 /** The annotations for the PVC of a finished import, whether or not the import needed a pod. */
 export function completeAnnotations(claim: Claim, podName: string): MapChange {
   const before = annotationsOf(claim);
-  const { checkpointCurrent, checkpointPrevious, checkpointFinal, checkpointDone } = ANNOTATIONS;
   return {
     [podNameAnnotation(claim)]: podName,
     [ANNOTATIONS.podSchedulable]: "true",
@@ -93,14 +94,6 @@ export function completeAnnotations(claim: Claim, podName: string): MapChange {
     ...(before[ANNOTATIONS.importRequiresDirectIo] === undefined
       ? {}
       : { [ANNOTATIONS.importRequiresDirectIo]: "false" }),
-    ...(before[checkpointFinal] === "true"
-      ? {
-          [checkpointCurrent]: undefined,
-          [checkpointPrevious]: undefined,
-          [checkpointFinal]: undefined,
-          [checkpointDone]: "true",
-        }
-      : {}),
     [ANNOTATIONS.podPhase]: "Succeeded",
   };
 }
@@ -113,7 +106,8 @@ export function ensureLabel(draft: DataVolumeDraft, claim: Claim): void {
 /** Sends the success event for a PVC filled in place. If a prime was filled, the handover step sends it instead. */
 export function emitSuccessEvent(draft: DataVolumeDraft, claim: Claim): void {
   const { target } = draft.observed;
-  if (target?.metadata.uid !== claim.metadata.uid) return;
+  if (target === undefined || target.metadata.uid !== claim.metadata.uid) return;
+  if (isPaused(target)) return claimEvent(draft, claim, "Normal", "ImportPaused", pausedText(claim.metadata.name));
   const { title } = WORDING[operationOfFilled(claim)];
   claimEvent(draft, claim, "Normal", `${title}Succeeded`, `${title} Successful`);
 }
@@ -140,7 +134,12 @@ function reportEnding(draft: DataVolumeDraft, claim: Claim, pod: Pod, ending: En
         ? { [ANNOTATIONS.podPhase]: "Failed", [ANNOTATIONS.importFatalError]: "true" }
         : { [ANNOTATIONS.podPhase]: "Running", [ANNOTATIONS.terminal]: code };
       recordState(draft, claim, stopped(isChecksum ? "ChecksumError" : "Error", markTooSmall(message)), {
-        annotations: { ...common, ...annotations, [ANNOTATIONS.requestHash]: requestHash(draft.observed, claim) },
+        annotations: {
+          ...common,
+          ...annotations,
+          [ANNOTATIONS.requestHash]: requestHash(draft.observed, claim),
+          [ANNOTATIONS.exportHash]: exportHash(exportOfPod(pod)),
+        },
         event: "ErrImportFailed",
       });
       return removeEndedWorker(draft, pod);
@@ -161,6 +160,7 @@ function reportSuccess(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
     annotations: {
       ...commonAnnotations(claim, pod),
       ...completeAnnotations(claim, pod.metadata.name),
+      ...finishedStageAnnotations(claim, pod.metadata.uid, result?.stage),
       [ANNOTATIONS.podRestarts]: restartsOf(claim, pod),
       ...defined({ [ANNOTATIONS.firmware]: result?.firmware }),
       [ANNOTATIONS.throughput]: result?.throughput && JSON.stringify(result.throughput),

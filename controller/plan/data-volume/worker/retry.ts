@@ -9,6 +9,7 @@ import type { MapChange } from "../../common/action-list.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { userAnnotations } from "../user-annotations.ts";
 import { requestHash } from "./current-request.ts";
+import { currentExport, exportHash } from "./nbd-export.ts";
 
 /**
  * The limit for the retry annotation's value, in bytes. It is copied to the PVC, whose annotations share a size limit.
@@ -27,8 +28,12 @@ export function retryRequest(observed: ObservedDataVolume): string | undefined {
 }
 
 export function isRetryDue(observed: ObservedDataVolume, claim: Claim): boolean {
-  const failed = annotationsOf(claim)[ANNOTATIONS.requestHash];
-  if (failed !== undefined && hasTerminalError(claim) && failed !== requestHash(observed, claim)) return true;
+  const { [ANNOTATIONS.requestHash]: failed, [ANNOTATIONS.exportHash]: failedExport } = annotationsOf(claim);
+  if (failed !== undefined && hasTerminalError(claim)) {
+    // Another disk may have been at the old address, which shows as another size.
+    if (failed !== requestHash(observed, claim) || failedExport !== exportHash(currentExport(observed, claim)))
+      return true;
+  }
   const request = retryRequest(observed);
   return request !== undefined && request !== annotationsOf(claim)[ANNOTATIONS.retried];
 }

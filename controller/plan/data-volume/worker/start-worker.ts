@@ -10,11 +10,12 @@ import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { POD_ROLES } from "../../../api/pods.ts";
 import type { Reason } from "../../../api/reasons.ts";
+import { finishedStageAnnotations } from "../../common/checkpoints.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { proxyCertificatesFor, proxyConfigMapName } from "../../common/pod/proxy-certificates.ts";
 import { COMPLETE, stopped } from "../../common/pod/running-state.ts";
 import { taskPod, type TaskPod } from "../../common/pod/task-pod.ts";
-import { isBlankDevice, isStage } from "../../common/pod/worker-request.ts";
+import { isBlankDevice } from "../../common/pod/worker-request.ts";
 import { rejectedCreate, rejectionReason, rejectionText, type Rejection } from "../../common/rejection.ts";
 import {
   bindsImmediately,
@@ -27,6 +28,8 @@ import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { refusedNode } from "../prime/readiness.ts";
 import { currentRequest, requestHash } from "./current-request.ts";
+import { checkExport, currentExport } from "./nbd-export.ts";
+import { checkBase } from "./next-stage.ts";
 import { workerName, workerNameOf } from "./object-name.ts";
 import { provideProxyCopy } from "./proxy-config-map.ts";
 import { completeAnnotations, ensureLabel, emitSuccessEvent } from "./report-worker.ts";
@@ -63,9 +66,10 @@ export function startWorker(draft: DataVolumeDraft, claim: Claim): void {
     if (claim.status?.phase === "Bound") completeWithoutWorker(draft, claim);
     return;
   }
+  const blocker = checkExport(draft.observed, claim) ?? checkBase(claim);
+  if (blocker !== undefined) return reportBlocked(draft, claim, blocker.reason, blocker.message);
   if (!mayFill(claim, draft.observed)) return;
   const request = currentRequest(draft.observed, claim);
-  if (isStage(request)) return reportBlocked(draft, claim, "ErrStartingPod", "multi-stage imports are not supported");
   const placement = admitWorker(draft, claim);
   if (placement === undefined) return;
   const turn = waitsForTurn(claim.metadata.namespace ?? "", annotationsOf(claim)[ANNOTATIONS.selectedNode], cluster);
@@ -79,7 +83,8 @@ export function startWorker(draft: DataVolumeDraft, claim: Claim): void {
   if (rejected !== undefined) return reportRejection(draft, claim, rejected);
 
   if (certificates !== undefined) provideProxyCopy(draft, claim, certificates);
-  createWorker(draft, claim, workerPod({ claim, target, request, placement, cluster }));
+  const nbd = currentExport(draft.observed, claim);
+  createWorker(draft, claim, workerPod({ claim, target, request, nbd, placement, cluster }));
 }
 
 /** Starts a clone or upload worker. The limits on concurrent imports do not apply to these. */
@@ -147,7 +152,10 @@ function needsFirstConsumer(claim: Claim, facts: ClusterFacts): boolean {
 /** Annotates the PVC as if a worker had succeeded. */
 function completeWithoutWorker(draft: DataVolumeDraft, claim: Claim): void {
   ensureLabel(draft, claim);
-  const annotations = completeAnnotations(claim, workerName(claim.metadata.name));
+  const annotations = {
+    ...completeAnnotations(claim, workerName(claim.metadata.name)),
+    ...finishedStageAnnotations(claim),
+  };
   recordState(draft, claim, stopped("Completed", COMPLETE), { annotations });
   emitSuccessEvent(draft, claim);
 }

@@ -2,14 +2,17 @@
  * Builds the importer pod: one unprivileged container that writes the PVC as user 107, the user of VMs. It contacts only its
  * source, and is configured by its environment and mounts.
  */
+import { settings as workerSettings } from "../../../../importer/contract/settings.ts";
+import { NBD_TLS_FILES } from "../../../../importer/contract/stage.ts";
 import type { Placement } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
-import type { Claim, Container, OwnerReference, Pod, PodVolume } from "../../../api/kube.ts";
-import { ANNOTATIONS, LABELS } from "../../../api/names.ts";
+import type { Claim, Container, EnvironmentVariable, OwnerReference, Pod, PodVolume } from "../../../api/kube.ts";
+import { ANNOTATIONS, LABELS, NBD_VARIABLE } from "../../../api/names.ts";
 import { controllerReference } from "../../../api/ownership.ts";
 import { IMPORTER } from "../../../api/pods.ts";
+import { lastStageOf } from "../../common/checkpoints.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
-import { SHARED_DIR, STATE_DIR, workerEnvironment } from "../../common/pod/environment.ts";
+import { SHARED_DIR, STATE_DIR, envVar, workerEnvironment } from "../../common/pod/environment.ts";
 import { serveDisk, sharedVolume, withArchitecture } from "../../common/pod/node-pull.ts";
 import { placementAnnotation } from "../../common/pod/placement.ts";
 import { podAnnotations } from "../../common/pod/pod-annotations.ts";
@@ -17,7 +20,8 @@ import { settingsAnnotation } from "../../common/pod/pod-settings.ts";
 import { TARGET_PATHS, TARGET_VOLUME, podLabels, podSpec, type Mount } from "../../common/pod/pod-spec.ts";
 import { sourceMounts } from "../../common/pod/source-mounts.ts";
 import type { WorkerRequest } from "../../common/pod/worker-request.ts";
-import { workerName } from "./object-name.ts";
+import { NBD_CERT_VOLUME, type NbdExport } from "./nbd-export.ts";
+import { workerNameOf } from "./object-name.ts";
 import { scratchMount } from "./scratch-claim.ts";
 import { pinnedNode } from "./worker-placement.ts";
 
@@ -32,13 +36,14 @@ export interface WorkerOptions {
   /** The target PVC, whose labels the pod inherits. */
   readonly target: Claim;
   readonly request: WorkerRequest;
+  readonly nbd?: NbdExport | undefined;
   readonly placement: Placement;
   readonly cluster: ClusterFacts;
 }
 
-export function workerPod({ claim, target, request, placement, cluster }: WorkerOptions): Pod {
+export function workerPod({ claim, target, request, nbd, placement, cluster }: WorkerOptions): Pod {
   const { settings } = cluster;
-  const mounts = mountsOf(claim, request, cluster);
+  const mounts = [...mountsOf(claim, request, cluster), ...certificateMounts(nbd)];
   const isBlock = claim.spec.volumeMode === "Block";
   const data: PodVolume = {
     name: TARGET_VOLUME,
@@ -49,7 +54,7 @@ export function workerPod({ claim, target, request, placement, cluster }: Worker
     image: settings.workerImage,
     args: [`-v=${settings.verbosity}`],
     ports: [METRICS_PORT],
-    env: workerEnvironment(claim, request, cluster),
+    env: [...workerEnvironment(claim, request, cluster), ...stageEnvironment(claim, request, nbd)],
     ...(isBlock ? { volumeDevices: [{ name: TARGET_VOLUME, devicePath: TARGET_PATHS.device }] } : {}),
     ...withMounts([...(isBlock ? [] : [{ volume: data, path: TARGET_PATHS.directory }]), ...mounts]),
   };
@@ -70,7 +75,7 @@ export function workerPod({ claim, target, request, placement, cluster }: Worker
     apiVersion: "v1",
     kind: "Pod",
     metadata: {
-      name: workerName(claim.metadata.name),
+      name: workerNameOf(claim),
       ...defined({ namespace: claim.metadata.namespace }),
       labels: { ...podLabels(IMPORTER, target.metadata.labels, settings), [LABELS.scrape]: "true" },
       annotations,
@@ -91,6 +96,26 @@ function mountsOf(claim: Claim, request: WorkerRequest, cluster: ClusterFacts): 
     ...(request.nodePull ? [{ volume: sharedVolume, path: SHARED_DIR }] : []),
     ...(claim.spec.volumeMode === "Block" ? [state] : []),
   ];
+}
+
+/** What changes from stage to stage, besides the checkpoints. */
+function stageEnvironment(
+  claim: Claim,
+  { checkpoint }: WorkerRequest,
+  nbd?: NbdExport,
+): readonly EnvironmentVariable[] {
+  const last = checkpoint.previous === "" ? undefined : lastStageOf(claim);
+  return [
+    ...(nbd === undefined ? [] : [envVar(NBD_VARIABLE, nbd.uri)]),
+    ...(last === undefined ? [] : [envVar("DECANT_LAST_STAGE", JSON.stringify(last))]),
+  ];
+}
+
+function certificateMounts(nbd: NbdExport | undefined): readonly Mount[] {
+  if (nbd?.tlsSecret === undefined) return [];
+  const items = Object.values(NBD_TLS_FILES).map((key) => ({ key, path: key }));
+  const volume = { name: NBD_CERT_VOLUME, secret: { secretName: nbd.tlsSecret, items } };
+  return [{ volume, path: workerSettings.DECANT_NBD_CERT_DIR.default }];
 }
 
 function withMounts(mounts: readonly Mount[]): Pick<Container, "volumeMounts"> {

@@ -24,11 +24,8 @@ describe("unsupportedSource", () => {
     ["accepts a sourceRef", { sourceRef: { kind: "DataSource", name: "fedora" } }, undefined],
     ["accepts a VMware source", { source: { vddk } }, undefined],
     ["accepts a VMware snapshot", { source: { vddk }, checkpoints: [first], finalCheckpoint: true }, undefined],
-    [
-      "refuses even a final checkpoint of oVirt",
-      { source: { imageio }, checkpoints: [first], finalCheckpoint: true },
-      /oVirt/,
-    ],
+    ["accepts stages of oVirt", { source: { imageio }, checkpoints: [first, second] }, undefined],
+    ["refuses a checkpoint that comes back", { source: { vddk }, checkpoints: [first, second, first] }, /no other has/],
     ["accepts an empty list of checkpoints", { source: HTTP, checkpoints: [] }, undefined],
     ["accepts a single, final checkpoint", { source: HTTP, checkpoints: [first], finalCheckpoint: true }, undefined],
     ["refuses a checkpoint that is not final", { source: HTTP, checkpoints: [first] }, /Multi-stage/],

@@ -186,13 +186,6 @@ describe("starting a worker pod", () => {
     assert.ok(length > MAX_OVERLAY_LIST_LENGTH && length <= 2 * MAX_OVERLAY_LIST_LENGTH);
   });
 
-  it("refuses a stage of a multi-stage import", () => {
-    const target = inPlaceTarget({ annotations: { [ANNOTATIONS.checkpointCurrent]: "one" } });
-    const { outline, annotations } = planWith({ target });
-    assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora", "event ErrStartingPod"]);
-    assert.equal(annotations[ANNOTATIONS.runningMessage], "multi-stage imports are not supported");
-  });
-
   for (const [reason, message] of [
     ["ErrExceededQuota", `pods "importer-fedora" is forbidden: exceeded quota: pods, requested: pods=1`],
     ["ErrStartingPod", `pods "importer-fedora" is forbidden: no PriorityClass with name high was found`],
