@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS, GROUP } from "../../../controller/api/names.ts";
+import { hasScratch } from "../../../controller/plan/data-volume/worker/ending.ts";
 import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN, VELERO } from "../../support/cluster/simulation/model-api.ts";
 import {
@@ -218,6 +219,35 @@ describe("a multi-stage import", () => {
     assert.deepEqual(await outcome(warm.cluster), ["Succeeded", "snapshot-2"]);
   });
 
+  it("deletes a retained pod whose scratch PVC the next stage may need", async () => {
+    const warm = new WarmMigration(IMAGEIO);
+    const { endingOf } = warm.cluster.model;
+    warm.cluster.model.endingOf = (pod) =>
+      hasScratch(pod) ? endingOf(pod) : { message: '{"scratchSpaceRequired":true}' };
+    await warm.start({ ...IN_PLACE, [ANNOTATIONS.podRetain]: "true" });
+    await warm.assertCopied();
+    await warm.append();
+    await warm.assertCopied();
+  });
+
+  it("applies no delta to a disk that the user has declared finished", async () => {
+    const warm = await paused();
+    await warm.cluster.annotate(warm.claim, { [ANNOTATIONS.populatedFor]: "vm" });
+    await warm.append();
+    assert.deepEqual(await outcome(warm.cluster), ["Succeeded", "snapshot-1"]);
+    assert.equal(warm.claim.metadata.annotations[ANNOTATIONS.checkpointCurrent], "snapshot-1");
+  });
+
+  it("keeps a prime whose target is bound to another volume", async () => {
+    const warm = await paused({});
+    const { cluster } = warm;
+    await cluster.annotate(target(cluster), { [ANNOTATIONS.populatedFor]: "vm" });
+    const spec = { claimRef: target(cluster).metadata, capacity: { storage: "1Gi" } };
+    await cluster.api.create(ADMIN, { apiVersion: "v1", kind: "PersistentVolume", metadata: { name: "other" }, spec });
+    await cluster.settle();
+    assert.deepEqual([target(cluster).spec.volumeName, cluster.contentOf(warm.claim)], ["other", "snapshot-1"]);
+  });
+
   it("keeps the warnings of earlier stages", async () => {
     const warm = await paused();
     await warm.cluster.annotate(warm.claim, { [ANNOTATIONS.warnings]: "DISK_TRUNCATED" });
@@ -305,6 +335,9 @@ describe("a multi-stage import", () => {
     assert.equal(await stateAtRest(warm), "Pending");
     assert.equal(target(cluster).metadata.ownerReferences[0].kind, "DataVolume");
     await cluster.annotate(vm(cluster), { [ANNOTATIONS.allowClaimAdoption]: "false" });
+    await warm.append();
+    assert.deepEqual([await stateAtRest(warm), warm.pods], ["Pending", []], "a delta waits for the first copy");
+    await warm.list(warm.checkpoints.slice(0, 1));
     const spec = {
       claimRef: target(cluster).metadata,
       persistentVolumeReclaimPolicy: "Retain",

@@ -61,7 +61,7 @@ export function planNextStage(draft: DataVolumeDraft): boolean {
   if (blocker !== undefined) warnOnce(draft, observed.target ?? claim, blocker.reason, blocker.message);
   if (blocker !== undefined || !isDue(stages, index, claim)) return false;
   const worker = observed.worker && isWorkerOf(observed.worker, claim) ? observed.worker : undefined;
-  if (worker !== undefined && !releasesVolume(draft, claim, worker)) return isPaused(claim) || !isComplete(worker);
+  if (worker !== undefined && !releasesVolume(draft, worker)) return true;
   clearWarning(draft, observed.target ?? claim);
   draft.annotate(claim, {
     ...RESET_WORKER_STATE,
@@ -131,18 +131,13 @@ function isDue(stages: Stages, index: number, claim: Claim): boolean {
   return coversWrites || checkBase(claim) !== undefined;
 }
 
-/** Whether the last worker is out of the way. Otherwise it is deleted, unless it is about to end or be reported. */
-function releasesVolume(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean {
-  if (isComplete(worker) && !isPaused(claim)) return false;
+/** Whether the last worker is out of the way. Otherwise it is deleted, unless it is about to end. */
+function releasesVolume(draft: DataVolumeDraft, worker: Pod): boolean {
+  const isEnding = endingOf(worker)?.how === "complete" && worker.spec.containers.length === 1;
   // A retained pod would keep the scratch PVC, whose name the next worker needs. A sidecar would keep the pod running.
-  const mayStay =
-    !hasScratch(worker) && (hasEnded(worker) || (isComplete(worker) && worker.spec.containers.length === 1));
+  const mayStay = !hasScratch(worker) && (hasEnded(worker) || isEnding);
   if (!mayStay) removeWorker(draft, worker);
   return mayStay && hasEnded(worker);
-}
-
-function isComplete(worker: Pod): boolean {
-  return endingOf(worker)?.how === "complete";
 }
 
 function quoted(checkpoint: string): string {
