@@ -56,6 +56,8 @@ export type SourceErrorContext = ErrorContext &
     readonly transient?: true;
     /** No data came for too long. */
     readonly stalled?: true;
+    /** An NBD server closed the connection just after the TLS handshake. */
+    readonly isClosed?: true;
     /** The download cannot be resumed, but reading everything again may help. */
     readonly restart?: "from-zero";
     /** Range requests failed, but a single GET may work. */

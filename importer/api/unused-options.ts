@@ -11,7 +11,7 @@ import { pathOrUrl, type Call, type PendingSource } from "./call.ts";
 import type { ConvertOptions } from "./types.ts";
 
 /** What a conversion has used. A `layout` is a container image in local files, and a `url` starts with http. */
-type Trait = SourceTypeName | "layout" | "stream" | "url" | "archive" | `to ${BaseTarget["kind"]}`;
+type Trait = SourceTypeName | "layout" | "stream" | "url" | "nbds" | "archive" | `to ${BaseTarget["kind"]}`;
 type Key = keyof ConvertOptions & keyof typeof OPTION;
 type Rule = readonly [keys: readonly Key[], needs: string, anyOf: readonly Trait[]];
 
@@ -24,7 +24,7 @@ const RULES: readonly Rule[] = [
   [["region"], "an S3 source", ["s3"]],
   [["architecture"], "a container image", ["registry", "layout"]],
   [["thumbprint"], "a vi:// source", ["vddk"]],
-  [["cacert", "cert", "key", "insecure"], "an HTTPS server", SERVERS],
+  [["cacert", "cert", "key", "insecure"], "a server with TLS", [...SERVERS, "nbds"]],
   [["headers"], "a web server, an object store or a registry", WEB],
   [["netrcFile"], "a plain http(s) or vi:// source", ["http", "vddk"]],
   [["outageTimeout", "connections"], "an HTTP server", SERVERS],
@@ -59,6 +59,7 @@ export function unusedOptionNotes(
     if (typeof name !== "string") return ["stream"];
     const type = access?.typeOf(name) ?? sourceTypeOf(name, service);
     if (/^https?:/i.test(name)) return [type, "url"];
+    if (type === "nbd" && /^nbds/i.test(name)) return [type, "nbds"];
     return [type === "registry" && !/^\w+:\/\/[^/]/.test(name) ? "layout" : type];
   };
   const traits = new Set<Trait>([

@@ -30,6 +30,8 @@ export type Sent = keyof typeof SENT;
 const TLS_CODES =
   /^(ERR_TLS_|ERR_SSL_|CERT_|CRL_|UNABLE_TO_|DEPTH_ZERO_|SELF_SIGNED_|ERROR_IN_C|INVALID_|PATH_LENGTH_|HOSTNAME_MISMATCH$|EPROTO$)/;
 
+const DAMAGED_RECORD = "BAD_RECORD_MAC";
+
 const TRANSIENT_CODES = new Set([
   "ECONNREFUSED",
   "ECONNRESET",
@@ -54,12 +56,8 @@ export function connectionFailure(error: unknown, location: SourceLocation, prox
     const [status, scheme] = code.slice(PROXY_STATUS.length).split("_");
     return proxyFailure(Number(status), scheme, location, proxy);
   }
-  // Drop Node.js's advice, which names a flag that decant does not have, and OpenSSL's codes and source path.
-  const reason = reasonOf(error)
-    .replace(/; if the root CA is installed locally.*/, "")
-    .replace(/\w+:error:\w+:SSL routines:[^:]*:([^:]+):.*/s, "$1");
-  const isDamagedRecord = code.endsWith("BAD_RECORD_MAC");
-  if (TLS_CODES.test(code) && !isDamagedRecord) {
+  const reason = tlsProblem(error)?.reason;
+  if (reason !== undefined) {
     const isOfProxy = proxy !== undefined && (location.current.protocol === "http:" || reason.startsWith(PROXY_REASON));
     const message = `the TLS handshake with ${isOfProxy ? `the proxy ${proxy.host}` : location.current.host} failed: ${reason}`;
     const remedy = tlsRemedy(code, reason, isOfProxy);
@@ -68,7 +66,7 @@ export function connectionFailure(error: unknown, location: SourceLocation, prox
   const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
   return failureOf(
     location,
-    TRANSIENT_CODES.has(code) || isDamagedRecord,
+    TRANSIENT_CODES.has(code) || code.endsWith(DAMAGED_RECORD),
     "SOURCE_UNAVAILABLE",
     `cannot read ${location.nameWithMirror}${by}`,
     {
@@ -77,6 +75,19 @@ export function connectionFailure(error: unknown, location: SourceLocation, prox
       context: { errno: code, ...(proxy === undefined ? {} : { proxy: true }) },
     },
   );
+}
+
+/** Undefined unless the error is that of a certificate or a TLS handshake. */
+export function tlsProblem(
+  error: unknown,
+): { readonly reason: string; readonly remedy: Remedy | undefined } | undefined {
+  const code = codeOf(error) ?? "";
+  if (!TLS_CODES.test(code) || code.endsWith(DAMAGED_RECORD)) return undefined;
+  // Drop Node.js's advice, which names a flag that decant does not have, and OpenSSL's codes and source path.
+  const reason = reasonOf(error)
+    .replace(/; if the root CA is installed locally.*/, "")
+    .replace(/\w+:error:\w+:SSL routines:[^:]*:([^:]+):.*/s, "$1");
+  return { reason, remedy: tlsRemedy(code, reason, false) };
 }
 
 /** node-fetch's error contains the URL with its query string, so only the reason is kept. */
@@ -110,7 +121,7 @@ const DATE_REMEDY = "Check this machine's clock. If that is right, the server's 
  */
 const CLIENT_REFUSED = /ALERT_(?:\w*CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/;
 const PASS_CERTIFICATE = advise`pass one that it accepts with ${OPTION.certAndKey}`;
-const CLIENT_REMEDY = advise`If the server requires a client certificate, ${{ local: PASS_CERTIFICATE, job: PASS_CERTIFICATE, pod: "download the image yourself and upload it" }}.`;
+export const CLIENT_REMEDY = advise`If the server requires a client certificate, ${{ local: PASS_CERTIFICATE, job: PASS_CERTIFICATE, pod: "download the image yourself and upload it" }}.`;
 
 const THUMBPRINT_REMEDY = advise`If the server's console shows that thumbprint, pass it with ${OPTION.thumbprint}; or pass the CA certificate with ${OPTION.cacert}.`;
 

@@ -110,3 +110,11 @@ function portOf(url: URL): number {
 function serverName(host: string): string {
   return net.isIP(host) === 0 ? host : "";
 }
+
+/** Starts TLS on an open connection. @param options its `host` is the name that the certificate must have */
+export function startTls(
+  socket: net.Socket,
+  options: tls.ConnectionOptions & { readonly host: string },
+): tls.TLSSocket {
+  return tls.connect({ ...options, socket, servername: serverName(options.host) });
+}

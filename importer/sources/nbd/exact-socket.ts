@@ -16,8 +16,8 @@ export class ExactSocket {
   /** Use it only to write and to close. Received bytes must be read through this class. */
   readonly socket: net.Socket;
   readonly #spare = new Uint8Array(SPARE_LENGTH);
-  /** The bytes in the spare buffer that no read has taken yet. The socket stays paused until they are taken. */
-  #unread = this.#spare.subarray(0, 0);
+  /** The received bytes that no read has taken yet. The socket stays paused until they are taken. */
+  #unread: Uint8Array = this.#spare.subarray(0, 0);
   /** The part of the pending read's buffer that is not filled yet. */
   #missing: Uint8Array = this.#unread;
   #waiting: PromiseWithResolvers<void> | undefined;
@@ -34,6 +34,13 @@ export class ExactSocket {
         if (this.#missing.length === 0) this.#waiting?.resolve();
         return this.#unread.length === 0;
       },
+    });
+    // For TLS on an existing connection, Node.js ignores `onread` and emits `data` events instead.
+    this.socket.on("data", (chunk: Buffer<ArrayBuffer>) => {
+      onData();
+      this.#take(chunk);
+      if (this.#missing.length === 0) this.#waiting?.resolve();
+      if (this.#unread.length > 0) this.socket.pause();
     });
     this.socket.on("error", (error) => this.#finish(new SocketError(error.message, codeOf(error))));
     this.socket.on("end", () => this.#finish(prematureClose()));
@@ -55,7 +62,7 @@ export class ExactSocket {
     return this.#waiting.promise;
   }
 
-  #take(bytes: Uint8Array<ArrayBuffer>): void {
+  #take(bytes: Uint8Array): void {
     const part = bytes.subarray(0, this.#missing.length);
     this.#missing.set(part);
     this.#missing = this.#missing.subarray(part.length);

@@ -1,12 +1,13 @@
 /**
- * The NBD handshake. It negotiates structured replies and block status if the server supports them, and then selects
- * the export. Older servers get the older forms of the handshake. TLS is not supported.
+ * The NBD handshake. It starts TLS if that is asked for, negotiates structured replies and block status if the server
+ * supports them, and then selects the export. Older servers get the older forms of the handshake.
  */
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { SourceError } from "../../errors.ts";
+import { CLIENT_REMEDY } from "../../http/failure.ts";
 import { plainText } from "../../network/redact.ts";
 import * as nbd from "./protocol.ts";
-import type { Wire } from "./wire.ts";
+import type { Wire, WireTls } from "./wire.ts";
 
 export interface Export {
   /** The export's size in bytes. */
@@ -46,10 +47,14 @@ const NO_DATA = Buffer.alloc(0);
 
 const ALLOCATION = "base:allocation";
 
-/** @throws SourceError SOURCE_NOT_FOUND if the server has no such export, SOURCE_UNAVAILABLE */
-export async function handshake(wire: Wire, name: string): Promise<Export> {
+/**
+ * @param tls if set, a server without TLS is refused before it learns the export's name
+ * @throws SourceError SOURCE_NOT_FOUND if the server has no such export, SOURCE_TLS, SOURCE_UNAVAILABLE
+ */
+export async function handshake(wire: Wire, name: string, tls?: WireTls): Promise<Export> {
   const greeting = (await wire.read(16)).toString("latin1");
   if (greeting === nbd.NBDMAGIC + nbd.CLISERV_MAGIC) {
+    if (tls !== undefined) throw lacksTls(wire);
     if (name === "") return { ...DEFAULTS, size: sizeIn(wire, await wire.read(12 + PADDING_LENGTH), 0) };
     throw new SourceError("SOURCE_NOT_FOUND", `${wire.name} is an oldstyle server, whose only export has no name`, {
       remedy: "Leave the name out of the URI.",
@@ -59,9 +64,16 @@ export async function handshake(wire: Wire, name: string): Promise<Export> {
   const flags = (await wire.read(2)).readUInt16BE(0) & (nbd.FLAG_FIXED_NEWSTYLE | nbd.FLAG_NO_ZEROES);
   wire.write(Buffer.of(0, 0, 0, flags));
   // A server without FLAG_FIXED_NEWSTYLE may close the connection on any option other than OPT_EXPORT_NAME.
-  if ((flags & nbd.FLAG_FIXED_NEWSTYLE) === 0) return { ...DEFAULTS, size: await exportName(wire, name, flags) };
+  if ((flags & nbd.FLAG_FIXED_NEWSTYLE) === 0) {
+    if (tls !== undefined) throw lacksTls(wire);
+    return { ...DEFAULTS, size: await exportName(wire, name, flags) };
+  }
   try {
-    const isStructured = (await sendOption(wire, nbd.OPT_STRUCTURED_REPLY, NO_DATA)).refusal === undefined;
+    if (tls !== undefined) await startTls(wire, tls);
+    const { refusal } = await sendOption(wire, nbd.OPT_STRUCTURED_REPLY, NO_DATA).catch((error: unknown) => {
+      throw tls === undefined ? error : asRefusedClient(error);
+    });
+    const isStructured = refusal === undefined;
     const allocation = isStructured ? await negotiateBlockStatus(wire, name) : undefined;
     const found = (await go(wire, name)) ?? { size: await exportName(wire, name, flags) };
     return { ...DEFAULTS, ...found, isStructured, allocation };
@@ -71,6 +83,28 @@ export async function handshake(wire: Wire, name: string): Promise<Export> {
       wire.close(nbd.optionRequest(nbd.OPT_ABORT, NO_DATA));
     throw error;
   }
+}
+
+async function startTls(wire: Wire, tls: WireTls): Promise<void> {
+  const { refusal } = await sendOption(wire, nbd.OPT_STARTTLS, NO_DATA);
+  if (refusal !== undefined) throw lacksTls(wire, refusal.type);
+  await wire.startTls(tls);
+}
+
+function lacksTls(wire: Wire, reply?: number): SourceError {
+  return new SourceError("SOURCE_TLS", `${wire.name} does not offer TLS`, {
+    remedy: "Enable TLS on the server, or connect unencrypted with nbd instead of nbds.",
+    context: reply === undefined ? {} : { reply },
+  });
+}
+
+/** A server checks the client's certificate after the handshake, and can refuse it only by closing the connection. */
+function asRefusedClient(error: unknown): unknown {
+  if (!(error instanceof SourceError) || error.code !== "SOURCE_TRUNCATED") return error;
+  return new SourceError("SOURCE_TLS", `${error.message} after the TLS handshake`, {
+    remedy: CLIENT_REMEDY,
+    context: { isClosed: true },
+  });
 }
 
 async function negotiateBlockStatus(wire: Wire, name: string): Promise<number | undefined> {
@@ -166,7 +200,8 @@ async function sendOption(
     const reply = { type: head.readUInt32BE(12), data: await wire.read(length) };
     if (reply.type === nbd.REP_ACK) return { replies, refusal: undefined };
     if (reply.type === nbd.REP_ERR_TLS_REQD)
-      throw new SourceError("SOURCE_TLS", `${wire.name} requires TLS, which is not supported for NBD`, {
+      throw new SourceError("SOURCE_TLS", `${wire.name} requires TLS`, {
+        remedy: "Begin the URI with nbds instead of nbd.",
         context: { reply: reply.type },
       });
     if (reply.type >= nbd.REP_FLAG_ERROR) return { replies, refusal: reply };

@@ -21,13 +21,25 @@ import {
   STRUCTURED_REPLY_MAGIC,
 } from "./protocol.ts";
 import type { NbdServer } from "./uri.ts";
-import { Wire, type WireOptions } from "./wire.ts";
+import { Wire, type WireOptions, type WireTls } from "./wire.ts";
 
 /** The status of one extent, which starts where the previous one ended. */
 export interface BlockStatus {
   readonly length: number;
   readonly isZero: boolean;
 }
+
+export interface ConnectOptions extends WireOptions {
+  readonly exportName?: string;
+  /** Makes TLS mandatory. */
+  readonly tls?: WireTls | undefined;
+}
+
+/** An export that can be read, through one connection or several in turn. */
+export type NbdExport = Pick<
+  NbdClient,
+  "size" | "blockSize" | "maxReadLength" | "name" | "read" | "blockStatus" | "close"
+>;
 
 /** The limit on separate ranges in the reply to one read. It allows for 2 MiB sent as shuffled 512-byte sectors. */
 const MAX_FRAGMENTS = 4096;
@@ -77,13 +89,13 @@ export class NbdClient {
   }
 
   /** @throws SourceError; Interrupted */
-  static async connect(server: NbdServer, options: WireOptions & { readonly exportName?: string }): Promise<NbdClient> {
-    const { signal, exportName = "" } = options;
+  static async connect(server: NbdServer, options: ConnectOptions): Promise<NbdClient> {
+    const { signal, exportName = "", tls } = options;
     const wire = await Wire.connect(server, options);
     const stop = (): void => wire.close();
     signal.addEventListener("abort", stop, { once: true });
     try {
-      return new NbdClient(wire, await handshake(wire, exportName));
+      return new NbdClient(wire, await handshake(wire, exportName, tls));
     } catch (error) {
       wire.close();
       throw error;

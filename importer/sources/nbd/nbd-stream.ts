@@ -6,7 +6,7 @@ import { asRead, zerosAtOnce, type ByteStream } from "../../../formats/helpers/b
 import { alignDown, alignUp } from "../../../formats/helpers/bytes.ts";
 import { Interrupted } from "../../errors.ts";
 import { PieceQueue, type PieceRange } from "../../io/piece-queue.ts";
-import type { NbdClient } from "./nbd-client.ts";
+import type { NbdExport } from "./nbd-client.ts";
 
 /** The limit on the total bytes of all reads in flight. */
 const WINDOW_LENGTH = 6 * 1024 * 1024;
@@ -25,7 +25,7 @@ interface Run {
 }
 
 export class NbdStream implements ByteStream {
-  readonly #client: NbdClient;
+  readonly #client: NbdExport;
   readonly #readLength: number;
   readonly #end: number;
   readonly #pieces: PieceQueue;
@@ -44,7 +44,7 @@ export class NbdStream implements ByteStream {
   #isSurveyed = false;
 
   /** @param readLength the longest read, unless the server's limit is lower */
-  constructor(client: NbdClient, readLength: number, range: PieceRange = { start: 0, end: client.size }) {
+  constructor(client: NbdExport, readLength: number, range: PieceRange = { start: 0, end: client.size }) {
     this.#client = client;
     this.#readLength = Math.min(alignUp(readLength, client.blockSize), client.maxReadLength);
     this.#at = this.#asked = range.start;

@@ -12,14 +12,15 @@ import { OPTION } from "../../options.ts";
 import { detectWrapper } from "../../../formats/wrappers.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import { systemClock } from "../../http/timing/clock.ts";
+import { trustedConnection } from "../../network/tls-trust.ts";
 import type { Source } from "../source.ts";
 import { MAX_BLOCK_SIZE } from "./handshake.ts";
-import { NbdClient } from "./nbd-client.ts";
+import { NbdClient, type NbdExport } from "./nbd-client.ts";
 import { NbdStream } from "./nbd-stream.ts";
 import { parseNbdUri } from "./uri.ts";
 
 export interface NbdOptions {
-  readonly http: Pick<HttpOptions, "stallMs" | "rateLimit">;
+  readonly http: Pick<HttpOptions, "stallMs" | "rateLimit" | "trust" | "clientCertificate">;
   readonly signal: AbortSignal;
   /** With any format other than raw, the export is decoded as an image file. Otherwise it is the disk itself. */
   readonly format?: DiskFormat["name"] | undefined;
@@ -29,9 +30,11 @@ const READ_LENGTH = 1024 * 1024;
 
 /** @throws UsageError, SourceError, FormatError, Interrupted */
 export async function openNbd(uri: string, { http, signal, format }: NbdOptions): Promise<Source> {
-  const { name, server, exportName } = parseNbdUri(uri);
+  const { name, server, exportName, tlsHost: host } = parseNbdUri(uri);
+  const tls =
+    host === undefined ? undefined : { ...trustedConnection(http.trust, http.clientCertificate).options, host };
   const throttle = http.rateLimit?.throttle(systemClock);
-  const client = await NbdClient.connect(server, { exportName, stallMs: http.stallMs, signal, throttle });
+  const client = await NbdClient.connect(server, { exportName, tls, stallMs: http.stallMs, signal, throttle });
   try {
     if (format === undefined) await refuseImageFile(client, name);
   } catch (error) {
@@ -45,7 +48,7 @@ export async function openNbd(uri: string, { http, signal, format }: NbdOptions)
 }
 
 /** Closing the source closes the client. @param surveys see `NbdStream.progress` */
-export function nbdSource(name: string, client: NbdClient, readLength: number, surveys = false): Source {
+export function nbdSource(name: string, client: NbdExport, readLength: number, surveys = false): Source {
   const stream = new NbdStream(client, readLength);
   return {
     name,

@@ -1,5 +1,5 @@
 /**
- * Parses `nbd://HOST[:PORT][/EXPORT]` and `nbd+unix:///[EXPORT]?socket=PATH`.
+ * Parses `nbd://HOST[:PORT][/EXPORT]` and `nbd+unix:///[EXPORT]?socket=PATH`, and their forms with TLS, `nbds` and `nbds+unix`.
  * <https://github.com/NetworkBlockDevice/nbd/blob/master/doc/uri.md>
  */
 import { UsageError } from "../../errors.ts";
@@ -12,6 +12,8 @@ export interface NbdUri {
   readonly name: string;
   readonly server: NbdServer;
   readonly exportName: string;
+  /** The name that the server's certificate must have. Undefined if the connection is not encrypted. */
+  readonly tlsHost: string | undefined;
 }
 
 const DEFAULT_PORT = 10_809;
@@ -31,23 +33,35 @@ export function parseNbdUri(uri: string): NbdUri {
   const scheme = given?.toLowerCase();
   if (scheme === undefined)
     throw invalid(uri.includes("#") ? "a # must be written as %23" : "its scheme is not followed by //");
-  if (scheme.startsWith("nbds")) {
-    throw new UsageError("NBD over TLS is not supported", { remedy: "Use a Unix socket or an SSH tunnel." });
-  }
+  const [isEncrypted, isUnix] = [scheme.startsWith("nbds"), scheme.endsWith("+unix")];
+  const known = [...(isUnix ? ["socket"] : []), ...(isEncrypted ? ["tls-hostname"] : [])];
+  const parameters = parametersOf(query, scheme, known);
+  const tlsHostOr = (host: string): string | undefined =>
+    isEncrypted ? (parameters.get("tls-hostname") ?? host) : undefined;
   const exportName = decoded(path.slice(1));
   if (exportName.includes("\0") || Buffer.byteLength(exportName) > MAX_EXPORT_NAME_LENGTH)
     throw invalid(`the export name contains NUL or exceeds ${MAX_EXPORT_NAME_LENGTH} bytes`);
-  if (scheme === "nbd+unix") {
-    const socket = /^socket=([^&]+)$/.exec(query)?.[1];
+  if (isUnix) {
+    const socket = parameters.get("socket");
     if (socket === undefined || authority !== "")
-      throw invalid('nbd+unix takes no host, and the one parameter "socket"');
-    return { name: plainText(uri), server: { path: decoded(socket) }, exportName };
+      throw invalid(`${scheme} takes no host, and needs the parameter "socket"`);
+    return { name: plainText(uri), server: { path: socket }, exportName, tlsHost: tlsHostOr("localhost") };
   }
-  if (query !== "") throw invalid("nbd:// takes no parameters");
   const url = URL.parse(`nbd://${authority || "localhost"}`);
   if (url === null) throw invalid("its host or port is malformed");
   const server = { host: url.hostname.replace(/^\[|\]$/g, ""), port: Number(url.port || DEFAULT_PORT) };
-  return { name: plainText(`nbd://${url.host}${path}`), server, exportName };
+  return { name: plainText(`${scheme}://${url.host}${path}`), server, exportName, tlsHost: tlsHostOr(server.host) };
+}
+
+function parametersOf(query: string, scheme: string, known: readonly string[]): ReadonlyMap<string, string> {
+  const parameters = new Map<string, string>();
+  for (const pair of query === "" ? [] : query.split("&")) {
+    const [, name = "", value = ""] = /^([^=]+)=(.+)$/s.exec(pair) ?? [];
+    if (!known.includes(name) || parameters.has(name))
+      throw invalid(`${scheme}:// takes ${known.length === 0 ? "no parameters" : `only ${known.join(" and ")}`}`);
+    parameters.set(name, decoded(value));
+  }
+  return parameters;
 }
 
 function decoded(text: string): string {
@@ -60,6 +74,6 @@ function decoded(text: string): string {
 
 function invalid(reason: string): UsageError {
   return new UsageError(`the NBD URI is invalid: ${reason}`, {
-    remedy: "Write nbd://HOST:PORT/EXPORT or nbd+unix:///EXPORT?socket=PATH.",
+    remedy: "Write nbd://HOST:PORT/EXPORT or nbd+unix:///EXPORT?socket=PATH, with nbds for TLS.",
   });
 }

@@ -3,10 +3,13 @@
  */
 import { once } from "node:events";
 import net from "node:net";
+import type tls from "node:tls";
 import { asError, Interrupted, SourceError } from "../../errors.ts";
+import { tlsProblem } from "../../http/failure.ts";
 import type { Throttle } from "../../http/response/body-reader.ts";
 import { CONNECT_OPTIONS } from "../../network/local-lookup.ts";
 import { codeOf, plainText } from "../../network/redact.ts";
+import { startTls } from "../../network/route.ts";
 import { ExactSocket } from "./exact-socket.ts";
 import type { NbdServer } from "./uri.ts";
 import { unwrapAggregate } from "../../network/aggregate-error.ts";
@@ -18,11 +21,13 @@ export interface WireOptions {
   readonly throttle?: Throttle | undefined;
 }
 
+/** `host` is the name that the server's certificate must have. */
+export type WireTls = tls.ConnectionOptions & { readonly host: string };
+
 export class Wire {
   /** Safe to show. */
   readonly name: string;
-  readonly #socket: net.Socket;
-  readonly #reader: ExactSocket;
+  #reader: ExactSocket;
   readonly #limitMs: number;
   readonly #throttle: Throttle | undefined;
   readonly #closing = new AbortController();
@@ -30,20 +35,17 @@ export class Wire {
   #stallTimer: NodeJS.Timeout | undefined;
   #stallCheck: NodeJS.Immediate | undefined;
   #hasStalled = false;
+  readonly #onData = (): void => {
+    this.#stallTimer?.refresh();
+    clearImmediate(this.#stallCheck);
+  };
 
   private constructor(server: NbdServer, { stallMs, signal, throttle }: WireOptions) {
     this.name = `the NBD server at ${plainText("path" in server ? server.path : `${server.host} port ${server.port}`)}`;
     this.#limitMs = stallMs;
     const address = "path" in server ? server : { ...server, ...CONNECT_OPTIONS, noDelay: true };
     this.#throttle = throttle;
-    this.#reader = new ExactSocket(
-      (onread) => net.connect({ ...address, signal, onread }),
-      () => {
-        this.#stallTimer?.refresh();
-        clearImmediate(this.#stallCheck);
-      },
-    );
-    this.#socket = this.#reader.socket;
+    this.#reader = new ExactSocket((onread) => net.connect({ ...address, signal, onread }), this.#onData);
   }
 
   /** @throws SourceError SOURCE_UNAVAILABLE; Interrupted */
@@ -63,6 +65,25 @@ export class Wire {
       });
     }
     return wire;
+  }
+
+  /**
+   * Encrypts the connection. Any plain text that the server has sent ahead is dropped with the old reader.
+   * @throws SourceError SOURCE_TLS, SOURCE_UNAVAILABLE; Interrupted
+   */
+  async startTls(options: WireTls): Promise<void> {
+    const plain = this.#socket;
+    this.#reader = new ExactSocket(() => startTls(plain, options), this.#onData);
+    using _ = setTimeout(() => this.#socket.destroy(new Error("timed out")), this.#limitMs);
+    try {
+      await once(this.#socket, "secureConnect", { signal: this.#closing.signal });
+    } catch (error) {
+      if (this.#isClosed) throw new Interrupted();
+      const message = `the TLS handshake with ${this.name} failed`;
+      const problem = tlsProblem(error);
+      if (problem === undefined) throw new SourceError("SOURCE_UNAVAILABLE", message, { cause: asError(error) });
+      throw new SourceError("SOURCE_TLS", `${message}: ${problem.reason}`, { remedy: problem.remedy });
+    }
   }
 
   /**
@@ -111,6 +132,10 @@ export class Wire {
     this.#closing.abort();
     this.#socket.end();
     this.#socket.destroy();
+  }
+
+  get #socket(): net.Socket {
+    return this.#reader.socket;
   }
 
   get #isClosed(): boolean {
