@@ -24,7 +24,7 @@ import { canReadBack } from "./same-disk.ts";
 
 export async function startWriting(context: Context, state: StateOf<"stream" | "random-access">): Promise<Writing> {
   const { source, target, options, role, activities, meter } = context;
-  const isOverlay = role.overlay !== undefined;
+  const isOverlay = role.overlay !== undefined || source.openDelta !== undefined;
   const stop = new AbortController();
   const signal = AbortSignal.any([context.signal, stop.signal]);
   const { image, unwrapped } = state.input;

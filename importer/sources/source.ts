@@ -2,7 +2,7 @@
  * The interface of a source of image bytes. A source declares its capabilities; the processor decides how to use them.
  */
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
-import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
+import type { DiskFormat, DiskImage, Parsing, Warning } from "../../formats/disk-format.ts";
 import type { Download } from "../download/download.ts";
 import type { SourceError } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
@@ -67,7 +67,7 @@ interface LocalCapability {
 /** A file on a web server or in an object store. */
 interface HttpCapability {
   /** Offers other ways to read the file, such as range requests. `stream()` reads the response to its initial GET. */
-  readonly download?: Download;
+  readonly download?: Download | undefined;
   /** The size after decompression, as the server claims it. It is used only for progress. */
   readonly decodedSize?: number | undefined;
   /**
@@ -101,6 +101,13 @@ interface HypervisorCapability {
   readonly format?: DiskFormat["name"];
   /** The disk's size in bytes, as a hypervisor states it. An image of another size is an error. */
   readonly capacity?: number;
+  /** vSphere's change ID of the disk, from which a later delta starts. */
+  readonly changeId?: string | undefined;
+  /**
+   * Present if the bytes are changes to the disk that the target already holds. It takes the place of the format's
+   * `open`, and the holes of its image leave the target as it is.
+   */
+  openDelta?(format: DiskFormat, hostSize: number | undefined): Parsing<DiskImage>;
   /** How the source reads the disk, such as "export lease". It is used for the log. */
   readonly transport?: string;
   /**

@@ -49,7 +49,9 @@ export async function info(context: Context): Promise<After<"Info">> {
     `reading ${[...unwrapped.wrappers, format.name].join(" > ")} ${file === undefined ? "as a stream" : "with random access"}`,
   );
   const { overlay, reused } = role;
-  const opening = overlay ? reopenOverlay(format, file?.size, overlay, context.source.name) : format.open(file?.size);
+  const opening = overlay
+    ? reopenOverlay(format, file?.size, overlay, context.source.name)
+    : (context.source.openDelta?.(format, file?.size) ?? format.open(file?.size));
   if (file !== undefined) {
     const input = await inputOf(await driveParser(opening, file));
     return { outcome: isBlank(file) ? "blank" : "random-access", input, file };
@@ -123,7 +125,7 @@ export async function openInput(context: Context<BaseTarget>, unwrapping = unwra
   });
   inputs.use(unwrapped.stream);
   context.warnings.scope().watch(() => unwrapped.warnings.all);
-  if (unwrapped.head.length === 0 && !isBlank(source.file)) {
+  if (unwrapped.head.length === 0 && !isBlank(source.file) && source.openDelta === undefined) {
     throw new SourceError("SOURCE_TRUNCATED", `${source.name} is empty`, {
       remedy: "Check the download or command that produced it.",
     });
