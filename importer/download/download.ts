@@ -48,13 +48,16 @@ export class Download {
   usesRanges = false;
   /** True if range requests were given up after a transient error. The server may support them nevertheless. */
   mayHaveRanges = false;
+  readonly #isLocked: boolean;
   readonly #first: ResumingReader;
   readonly #limit: ConnectionLimit;
   #connections: Connections | undefined;
   #downloader: Downloader | undefined;
   #index: RandomAccess | undefined;
 
-  constructor(first: ResumingReader, isAtomic = false) {
+  /** @param isLocked the file cannot change during the download, so ranges need no validator */
+  constructor(first: ResumingReader, isAtomic = false, isLocked = false) {
+    this.#isLocked = isLocked;
     this.isAtomic = isAtomic;
     this.size = first.file.representation.size;
     this.#first = first;
@@ -69,7 +72,7 @@ export class Download {
    */
   get hasRanges(): boolean {
     const { size, validator, ranges } = this.file.representation;
-    return size !== undefined && validator !== undefined && ranges !== "none";
+    return size !== undefined && (validator !== undefined || this.#isLocked) && ranges !== "none";
   }
 
   /** The caller needs only the start of the file. */

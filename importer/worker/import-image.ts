@@ -12,6 +12,7 @@ import { plainText } from "../network/redact.ts";
 import { importOf, type Import } from "../processor/overlays/chain-import.ts";
 import type { RunOptions } from "../processor/run-options.ts";
 import { blankSource } from "../sources/blank.ts";
+import type { BaseDisk } from "../sources/delta.ts";
 import type { Source } from "../sources/source.ts";
 import { finalDiskSize, requireRoom, type Volume } from "../contract/target-size.ts";
 import type { AnyTarget } from "../extract/directory-target.ts";
@@ -31,6 +32,8 @@ import type { ShownWarning } from "../../formats/remedy.ts";
 export interface ImportSettings extends Worker {
   readonly config: ImportRequest;
   readonly volume: Volume;
+  /** Set for a delta. */
+  readonly base?: BaseDisk | undefined;
 }
 
 /** @param onStart gets the import just before it runs */
@@ -120,7 +123,7 @@ export function blankInto(openTarget: () => AnyTarget, size: number, worker: Wor
 
 function policyOf(
   source: Source,
-  { volume, config, log, mode }: ImportSettings,
+  { volume, base, config, log, mode }: ImportSettings,
   spill: WorkerSpill,
   requireFit: typeof requireRoom,
 ): Policy {
@@ -129,6 +132,10 @@ function policyOf(
     // CDI too refuses a selected layer that is a tar.
     keepsTar: mode.keepsTar === true && config.layer === undefined,
     finalSize(virtualSize) {
+      if (base !== undefined) {
+        base.requireSize(virtualSize);
+        return (diskSize = virtualSize);
+      }
       requireFit(virtualSize, volume);
       diskSize = finalDiskSize(virtualSize, volume);
       return diskSize;

@@ -37,11 +37,12 @@ import { overlayUrls } from "./source/overlay-urls.ts";
 import { makeDoneFile, waitForReadyFile } from "./source/ready-file.ts";
 import { unusedSettings } from "./modes/unused-settings.ts";
 import { readImportRequest, requestedSourceType, type ImportRequest } from "./request.ts";
+import { baseDiskOf, finishedStage, isDelta } from "./stages.ts";
 import { checkVolume, dataOn, VolumeKept } from "./volume/used-volume.ts";
 import { syncDisk } from "./volume/sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "./volume/volume.ts";
-import { diskPath, openWorkerTarget } from "./volume/worker-target.ts";
+import { diskPath, openCopiedDisk, openWorkerTarget } from "./volume/worker-target.ts";
 import type { Worker } from "./worker.ts";
 
 export interface WorkerEnd {
@@ -125,10 +126,11 @@ class WorkerRun {
     refuseUnusedSelector(env, request);
     if (mode.warnsOfUnusedSettings)
       for (const text of unusedSettings(this.#worker, { ...request, volume: kind })) this.#warn(text);
-    checkVolume(kind, this.#worker, request);
+    if (!isDelta(request)) checkVolume(kind, this.#worker, request);
     this.#removeLeftovers(kind, request);
     const volume = probeVolume(kind, paths, request, mode.volumePolicy.overwrites && !mode.volumePolicy.isNew);
-    const warning = unpacksArchive(request) ? undefined : sizeWarning(volume, request.source === "none");
+    const warning =
+      unpacksArchive(request) || isDelta(request) ? undefined : sizeWarning(volume, request.source === "none");
     if (warning !== undefined) this.#warn(warning);
     this.#stage = "choice";
     const source = requestedSourceType(request, mode);
@@ -231,6 +233,7 @@ class WorkerRun {
   ): Promise<Ending> {
     const { paths, log, signal, mode } = this.#worker;
     const { readyFile, imageRoot } = request;
+    const base = baseDiskOf(volume, paths, request);
     if (readyFile !== undefined) log.info("waiting for the node to pull and serve the image", { readyFile });
     const servedName =
       readyFile === undefined
@@ -243,6 +246,7 @@ class WorkerRun {
       resources,
       servedName,
       overlays,
+      base,
       targetName: diskPath(volume.kind, paths, request),
       // Errors in the stage "connect" get CDI's wording, which would not say which overlay is missing.
       onOpen: (isEndpoint) => (this.#stage = isEndpoint ? "connect" : "choice"),
@@ -250,9 +254,10 @@ class WorkerRun {
     this.#call = call.call;
     const openTarget = (aborted?: AnyTarget, savesSpace?: boolean): AnyTarget => {
       this.#stage = "Transfer";
+      if (base !== undefined) return openCopiedDisk(volume.kind, this.#worker, request);
       return this.#openTarget(volume, request, aborted, savesSpace);
     };
-    const settings = { ...this.#worker, config: request, volume };
+    const settings = { ...this.#worker, config: request, volume, base };
     // As in CDI, a fault of the mounted image is not one of connecting.
     if (imageRoot !== undefined) this.#stage = "Transfer";
     const input = imageRoot === undefined ? call : { ...call, source: resources.use(openMountedImage(imageRoot)) };
@@ -270,6 +275,7 @@ class WorkerRun {
       preallocationApplied: request.preallocation && !unpacksArchive(request),
       labels,
       ...disk,
+      stage: mode.reportsDetails ? finishedStage(request, source, report) : undefined,
       throughput: mode.reportsDetails && throughput ? reportableThroughput(throughput) : undefined,
     });
   }

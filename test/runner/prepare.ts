@@ -9,6 +9,7 @@ import { requireImageBase } from "../support/process/decant-image.ts";
 import { decantTarball } from "../support/process/decant-tarball.ts";
 import { requireDissect } from "../support/process/python-readers.ts";
 import { goProgram, goProgramsNamedIn, goToolchain } from "../support/servers/go-programs.ts";
+import { requireImageio } from "../support/servers/ovirt-imageio.ts";
 import { hostTools } from "../package/host-tools.ts";
 
 /** The builds and downloads that a test file needs, by name. All are cached. */
@@ -21,6 +22,7 @@ export function fixturesOf(file: string): [name: string, prepare: () => unknown]
   if (source.includes("buildImageServer(")) fixtures.push(["Go", goToolchain]);
   if (source.includes("fetchRealImages(")) fixtures.push(["sample images from Debian", fetchRealImages]);
   if (source.includes("requireDissect(")) fixtures.push(["dissect.hypervisor", requireDissect]);
+  if (source.includes("requireImageio(")) fixtures.push(["ovirt-imageio", requireImageio]);
   for (const name of ["kubectl", "aws"] as const)
     if (source.includes(`clientProgram("${name}")`)) fixtures.push([name, () => clientProgram(name)]);
   if (source.includes("hostTools(")) fixtures.push(["Jest, Yarn and pnpm", hostTools]);

@@ -64,6 +64,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   mount: "mount",
   nbdcopy: "libnbd-bin",
   nbdfuse: "libnbd-bin",
+  nbdinfo: "libnbd-bin",
   nbdkit: "nbdkit",
   nginx: "nginx-light",
   openssl: "openssl",

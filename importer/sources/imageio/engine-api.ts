@@ -1,13 +1,14 @@
 /**
- * The oVirt REST API (v4) calls that a download needs: find a disk, and create, poll, extend and end an image transfer.
+ * The oVirt REST API (v4) calls that a download needs: find a disk or its snapshot, and create, poll, extend and end an image transfer.
  */
+import { quoted } from "../../../formats/archives/shown-names.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { readDocument, type Document } from "../../http/document.ts";
 import { HttpClient } from "../../http/http-client.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import type { Clock } from "../../http/timing/clock.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
-import { faultOf, hasDisk, parseTransfer, type TransferState } from "./engine-response.ts";
+import { diskOfSnapshot, faultOf, parseDisk, parseTransfer, type TransferState } from "./engine-response.ts";
 import { EngineSession, type Login } from "./engine-session.ts";
 
 export interface EngineOptions extends Login {
@@ -16,6 +17,14 @@ export interface EngineOptions extends Login {
   /** `https://host/ovirt-engine/api` */
   readonly endpoint: string;
   readonly clock: Clock;
+}
+
+/** What an image transfer serves. */
+export interface Subject {
+  readonly kind: "disk" | "snapshot";
+  readonly id: string;
+  /** `raw` is the guest's disk. `cow` is one qcow2 volume, without its backing files. */
+  readonly format: "raw" | "cow";
 }
 
 /** The size limit for an API response. Real responses are only a few KiB long. */
@@ -63,12 +72,27 @@ export class OvirtEngine {
     await this.#session.login(signal);
   }
 
-  /** @throws SourceError SOURCE_NOT_FOUND */
-  async requireDisk(id: string, signal: AbortSignal): Promise<void> {
-    const response = await this.#request("GET", `disks/${encodeURIComponent(id)}`, { statuses: [200, 404], signal });
-    if (response.status === 200 && hasDisk(response.bytes)) return;
-    throw new SourceError("SOURCE_NOT_FOUND", `disk ${id} not found`, {
-      remedy: `Check the disk ID, and that the user has access to the disk at ${this.host}.`,
+  /**
+   * @param snapshot the ID of a disk snapshot, or of the disk's active volume
+   * @throws SourceError SOURCE_NOT_FOUND
+   */
+  async find(id: string, snapshot: string | undefined, signal: AbortSignal): Promise<Omit<Subject, "format">> {
+    const get = (...path: string[]): Promise<Document> =>
+      this.#request("GET", path.map(encodeURIComponent).join("/"), { statuses: [200, 404], signal });
+    const response = await get("disks", id);
+    const disk = response.status === 200 ? parseDisk(response.bytes) : undefined;
+    if (disk === undefined) {
+      throw new SourceError("SOURCE_NOT_FOUND", `disk ${id} not found`, {
+        remedy: `Check the disk ID, and that the user has access to the disk at ${this.host}.`,
+      });
+    }
+    if (snapshot === undefined || snapshot === disk.imageId) return { kind: "disk", id };
+    for (const domain of disk.storageDomains) {
+      const { bytes } = await get("storagedomains", domain, "disksnapshots", snapshot);
+      if (diskOfSnapshot(bytes)?.toLowerCase() === id.toLowerCase()) return { kind: "snapshot", id: snapshot };
+    }
+    throw new SourceError("SOURCE_NOT_FOUND", `disk ${id} has no snapshot ${quoted(snapshot)}`, {
+      remedy: "A checkpoint is the ID of a disk snapshot, not that of the VM's snapshot.",
     });
   }
 
@@ -77,9 +101,9 @@ export class OvirtEngine {
    * transfer could not be ended.
    * @throws SourceError SOURCE_UNAVAILABLE with the engine's reason
    */
-  async createTransfer(diskId: string): Promise<TransferState | "locked"> {
+  async createTransfer({ kind, id, format }: Subject): Promise<TransferState | "locked"> {
     const body =
-      `<image_transfer><disk id="${escapeXml(diskId)}"/><direction>download</direction><format>raw</format>` +
+      `<image_transfer><${kind} id="${escapeXml(id)}"/><direction>download</direction><format>${format}</format>` +
       `<inactivity_timeout>${INACTIVITY_SECONDS}</inactivity_timeout></image_transfer>`;
     const statuses = [200, 201, 202, ...REFUSALS];
     const response = await this.#request("POST", "imagetransfers", { statuses, body });

@@ -18,10 +18,32 @@ export interface TransferState {
 /** A transfer ID becomes part of a URL. Real ones are UUIDs. */
 const TRANSFER_ID = /^[\w-]{1,100}$/;
 
+/** Each costs a request. Only a template's disk is on more than one. */
+const MAX_STORAGE_DOMAINS = 16;
+
 const PHASE = /^[a-z_]{1,40}$/;
 
-export function hasDisk(response: Uint8Array): boolean {
-  return elementOf(response, "disk") !== undefined;
+export interface Disk {
+  /** The ID of the disk's active volume. It becomes that of a disk snapshot when the next snapshot is taken. */
+  readonly imageId: string | undefined;
+  readonly storageDomains: readonly string[];
+}
+
+/** Undefined if the response is not a disk. */
+export function parseDisk(response: Uint8Array): Disk | undefined {
+  const node = elementOf(response, "disk");
+  if (node === undefined) return undefined;
+  const domains = children(node, "storage_domains").flatMap((list) => children(list, "storage_domain"));
+  return {
+    imageId: childText(node, "image_id"),
+    storageDomains: domains.flatMap((domain) => attribute(domain, "id") ?? []).slice(0, MAX_STORAGE_DOMAINS),
+  };
+}
+
+/** The ID of the disk that a disk snapshot belongs to; undefined if the response is not a disk snapshot. */
+export function diskOfSnapshot(response: Uint8Array): string | undefined {
+  const [disk] = children(elementOf(response, "disk_snapshot") ?? {}, "disk");
+  return disk && attribute(disk, "id");
 }
 
 /** Undefined if the response is not a valid transfer. */

@@ -12,6 +12,7 @@ import { readDocument } from "../../http/document.ts";
 import type { HttpClient } from "../../http/http-client.ts";
 import type { SourceLocation } from "../../http/request/source-location.ts";
 import { representationOf } from "../../http/response/representation.ts";
+import { Download } from "../../download/download.ts";
 import { RemoteFile } from "../../download/remote-file.ts";
 import { ResumingReader } from "../../download/resuming-reader.ts";
 import { ExtentStream } from "./extent-stream.ts";
@@ -21,6 +22,8 @@ import { clipExtents, MAX_LIST_LENGTH, parseExtents, type DiskExtents } from "./
 export interface ServedDisk {
   readonly size: number | undefined;
   readonly stream: ByteStream;
+  /** Set for a qcow2 volume, whose tables may follow its data. */
+  readonly download?: Download;
   /** The number of bytes received so far. The method exists only if the stream skips zeros. */
   fetched?(): number;
   /** What `fetched` will reach. */
@@ -66,9 +69,18 @@ export async function openServedDisk(client: HttpClient, location: SourceLocatio
   };
 }
 
+/** Opens a qcow2 volume. @throws as `openServedDisk` does */
+export async function openServedVolume(client: HttpClient, location: SourceLocation): Promise<ServedDisk> {
+  const disk = await openWhole(client, location);
+  return { ...disk, download: new Download(disk.stream, true, true) };
+}
+
 const NO_VALIDATOR = representationOf({ get: () => null }, 0);
 
-async function openWhole(client: HttpClient, location: SourceLocation): Promise<ServedDisk> {
+async function openWhole(
+  client: HttpClient,
+  location: SourceLocation,
+): Promise<ServedDisk & { readonly stream: ResumingReader }> {
   const stream = await ResumingReader.open(client, location);
   return { size: stream.file.representation.size, stream, resumes: () => stream.file.resumes };
 }

@@ -6,14 +6,18 @@
  */
 import { parseUrl } from "../../../formats/helpers/url.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
-import { SourceError, UsageError } from "../../errors.ts";
+import type { DiskFormat, DiskImage, Parsing } from "../../../formats/disk-format.ts";
+import type { Download } from "../../download/download.ts";
+import { SourceError } from "../../errors.ts";
 import { HttpClient } from "../../http/http-client.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import { sleep, systemClock, type Clock } from "../../http/timing/clock.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
 import { plainText } from "../../network/redact.ts";
+import type { BaseDisk } from "../delta.ts";
+import { openVolume, requireCopied } from "./delta.ts";
 import { OvirtEngine } from "./engine-api.ts";
-import { openServedDisk, type ServedDisk } from "./image-server.ts";
+import { openServedDisk, openServedVolume, type ServedDisk } from "./image-server.ts";
 import { ImageTransfer } from "./transfer.ts";
 import type { Source } from "../source.ts";
 import type { Warnings } from "../../warnings.ts";
@@ -25,7 +29,10 @@ export interface ImageioOptions {
   readonly user: string;
   readonly password: string;
   readonly diskId: string;
-  readonly checkpoint: { readonly current: string | undefined; readonly previous: string | undefined };
+  /** The disk snapshot to read, instead of the disk. */
+  readonly snapshot?: string | undefined;
+  /** If set, only the changes from this disk to `snapshot` are read. */
+  readonly base?: BaseDisk | undefined;
   /** Cancels opening. */
   readonly signal: AbortSignal;
   readonly warnings?: Warnings | undefined;
@@ -35,35 +42,40 @@ export interface ImageioOptions {
 /** After this long without downloading data, the oVirt engine is asked to reset the transfer's inactivity timeout. */
 const KEEP_ALIVE_MS = 30_000;
 
+/** The image server allows eight readers. */
+const MAX_CONNECTIONS = 4;
+
 /** The statuses that the image server returns once the transfer has ended. */
 const ENDED_STATUSES: readonly unknown[] = [401, 403, 404, 410];
 
 /**
- * @throws SourceError SOURCE_DENIED, SOURCE_NOT_FOUND for a missing disk, SOURCE_UNAVAILABLE; UsageError for
- *   checkpoints; Interrupted
+ * @throws SourceError SOURCE_DENIED, SOURCE_NOT_FOUND for a missing disk, SOURCE_UNAVAILABLE; Interrupted
  */
 export async function openImageio(options: ImageioOptions): Promise<Source> {
-  const { http, diskId, signal, clock = systemClock } = options;
-  refuseCheckpoints(options);
+  const { http, diskId, snapshot, base, signal, clock = systemClock } = options;
+  if (base) await requireCopied(base, () => openImageio({ ...options, snapshot: base.checkpoint, base: undefined }));
   const engine = new OvirtEngine({ ...options, clock });
   try {
     await engine.login(signal);
-    await engine.requireDisk(diskId, signal);
-    const transfer = await ImageTransfer.start(engine, diskId, clock, signal);
+    const subject = { ...(await engine.find(diskId, snapshot, signal)), format: base ? "cow" : "raw" } as const;
+    const transfer = await ImageTransfer.start(engine, subject, clock, signal);
     const name = `disk ${plainText(diskId)} of ${engine.host}`;
-    const client = new HttpClient({ ...http, auth: undefined, headers: [] }, clock);
+    const maxConnections = Math.min(MAX_CONNECTIONS, http.maxConnections ?? Infinity);
+    const client = new HttpClient({ ...http, auth: undefined, headers: [], maxConnections }, clock);
+    const open = base ? openServedVolume : openServedDisk;
     const stop = (): void => client.close();
     signal.addEventListener("abort", stop, { once: true });
     if (signal.aborted) stop();
     try {
       const [direct = "", proxied] = transfer.urls;
-      const disk = await openServedDisk(client, locationOf(direct, engine, options, name)).catch((error: unknown) => {
+      const disk = await open(client, locationOf(direct, engine, options, name)).catch((error: unknown) => {
         // Fall back to the engine's proxy, because a cluster can often reach the engine but not its hosts.
         if (proxied === undefined || !(error instanceof SourceError) || error.code !== "SOURCE_UNAVAILABLE")
           throw error;
-        return openServedDisk(client, locationOf(proxied, engine, options, name));
+        return open(client, locationOf(proxied, engine, options, name));
       });
-      return new ImageioSource({ name, engine, transfer, client, disk, clock, warnings: options.warnings });
+      const parts = { name, engine, transfer, client, disk, clock, warnings: options.warnings };
+      return base ? new DeltaSource(parts, base) : new ImageioSource(parts);
     } catch (error) {
       client.close();
       await transfer.end(false);
@@ -92,7 +104,7 @@ class ImageioSource implements Source {
   readonly path = undefined;
   readonly size: number | undefined;
   readonly file = undefined;
-  readonly guestDisk = "plain";
+  readonly guestDisk: Source["guestDisk"] = "plain";
   readonly #parts: Parts;
   readonly #closing = new AbortController();
   #end: Promise<void> | undefined;
@@ -141,6 +153,7 @@ class ImageioSource implements Source {
     const { disk, client, transfer, engine, warnings } = this.#parts;
     this.#closing.abort();
     void disk.stream.close();
+    disk.download?.close();
     client.close();
     const leftBehind = await transfer.end(succeeded);
     if (leftBehind !== undefined) warnings?.add(leftBehind);
@@ -168,11 +181,26 @@ class ImageioSource implements Source {
   }
 }
 
-function refuseCheckpoints({ checkpoint: { current, previous } }: ImageioOptions): void {
-  if (current === undefined && previous === undefined) return;
-  throw new UsageError("checkpoints (warm migration) are not supported for oVirt disks", {
-    remedy: "Import the whole disk, without checkpoints.",
-  });
+class DeltaSource extends ImageioSource {
+  override readonly guestDisk = undefined;
+  readonly format = "qcow2";
+  readonly download: Download | undefined;
+  readonly #base: BaseDisk;
+
+  constructor(parts: Parts, base: BaseDisk) {
+    super(parts);
+    this.download = parts.disk.download;
+    this.#base = base;
+  }
+
+  openDelta(format: DiskFormat, hostSize: number | undefined): Parsing<DiskImage> {
+    return openVolume(format, hostSize, this.#base);
+  }
+
+  explain(error: unknown): SourceError | undefined {
+    const explained = orEnded(error, this.name);
+    return explained instanceof SourceError ? explained : undefined;
+  }
 }
 
 /** @throws SourceError if the URL is invalid, or unencrypted although the engine uses TLS */

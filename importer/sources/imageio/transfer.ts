@@ -6,7 +6,7 @@ import type { Warning } from "../../../formats/disk-format.ts";
 import { SourceError } from "../../errors.ts";
 import { sleep, type Clock } from "../../http/timing/clock.ts";
 import type { TransferState } from "./engine-response.ts";
-import type { OvirtEngine } from "./engine-api.ts";
+import type { OvirtEngine, Subject } from "./engine-api.ts";
 
 /** The poll interval while the oVirt host prepares a new transfer. */
 const INITIALIZING_MS = 1000;
@@ -38,8 +38,8 @@ export class ImageTransfer {
    * Creates a transfer and waits until it is ready. If that fails, the transfer is ended first.
    * @throws SourceError SOURCE_UNAVAILABLE; Interrupted
    */
-  static async start(engine: OvirtEngine, diskId: string, clock: Clock, signal: AbortSignal): Promise<ImageTransfer> {
-    const made = await makeTransfer(engine, diskId, clock, signal);
+  static async start(engine: OvirtEngine, subject: Subject, clock: Clock, signal: AbortSignal): Promise<ImageTransfer> {
+    const made = await makeTransfer(engine, subject, clock, signal);
     try {
       const urls = await readyUrls(engine, made, clock, signal);
       return new ImageTransfer(made.id, urls, engine, clock);
@@ -62,12 +62,12 @@ export class ImageTransfer {
 
 async function makeTransfer(
   engine: OvirtEngine,
-  diskId: string,
+  subject: Subject,
   clock: Clock,
   signal: AbortSignal,
 ): Promise<TransferState> {
   for (;;) {
-    const made = await engine.createTransfer(diskId);
+    const made = await engine.createTransfer(subject);
     if (made !== "locked") return made;
     await sleep(LOCKED_MS, clock, signal);
   }

@@ -21,7 +21,7 @@ export interface ChosenDisk {
   readonly name: string;
 }
 
-interface OpenTransport {
+export interface OpenTransport {
   readonly transport: Transport;
   /** Describes the chosen transport, for the log. */
   readonly how: string;

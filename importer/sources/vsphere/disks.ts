@@ -18,6 +18,8 @@ export interface VirtualDisk {
   readonly datastore: Reference | undefined;
   /** Controller type, bus and unit as an export lease names them: `ParaVirtualSCSIController0:1`. */
   readonly slot: string;
+  /** Identifies the disk's content for changed block tracking; undefined if that is off. */
+  readonly changeId: string | undefined;
   /** The disk is in independent mode, so snapshots do not freeze it. */
   readonly isIndependent: boolean;
   /**
@@ -41,6 +43,7 @@ function parseDisk(device: XmlNode, controller: XmlNode): VirtualDisk | undefine
   const capacity = childCount(device, "capacityInBytes");
   if (key === undefined || capacity === undefined) return undefined;
   const backing = child(device, "backing") ?? {};
+  const changeId = childText(backing, "changeId") ?? "";
   const parents: string[] = [];
   // This loop is bounded, because the XML parser limits the nesting depth.
   for (let parent = child(backing, "parent"); parent !== undefined; parent = child(parent, "parent")) {
@@ -54,9 +57,15 @@ function parseDisk(device: XmlNode, controller: XmlNode): VirtualDisk | undefine
     parents,
     datastore: referenceOf(child(backing, "datastore")),
     slot: `${typeOf(controller)}${childText(controller, "busNumber") ?? ""}:${childText(device, "unitNumber") ?? ""}`,
+    changeId: isChangeId(changeId) ? changeId : undefined,
     isIndependent: childText(backing, "diskMode")?.startsWith("independent") === true,
     whyNotFlat: whyNotFlat(backing),
   };
+}
+
+/** Such as `52 de c0 d9 b9 43 9d 10-61 d5 4c 1b e9 7b 65 63/81`. */
+export function isChangeId(text: string): boolean {
+  return /^[\da-f ]{16,32}-[\da-f ]{16,32}\/[\da-f]{1,20}$/i.test(text);
 }
 
 function whyNotFlat(backing: XmlNode): string | undefined {

@@ -14,7 +14,7 @@ import { plainText } from "../../network/redact.ts";
 import { requireThumbprint } from "../../network/thumbprint.ts";
 import type { Resources } from "../../system/resources.ts";
 import type { DiskList, Source } from "../source.ts";
-import { chooseTransport, type ChosenDisk } from "./choose-transport.ts";
+import { chooseTransport, type ChosenDisk, type OpenTransport } from "./choose-transport.ts";
 import type { VirtualDisk } from "./disks.ts";
 import { whyNoFlatFile } from "./flat-file.ts";
 import { Inventory, type VmState } from "./inventory.ts";
@@ -40,6 +40,8 @@ export interface VsphereOptions {
   readonly thumbprint?: string | undefined;
   readonly warnings?: Warnings | undefined;
   readonly clock?: Clock;
+  /** Opens an export that another program serves, instead of one of vSphere's own transports. */
+  readonly openExport?: ((chosen: ChosenDisk) => Promise<OpenTransport>) | undefined;
 }
 
 export interface VsphereAddress {
@@ -94,7 +96,7 @@ export async function openVsphere(address: VsphereAddress, options: VsphereOptio
     if (refusal !== undefined) throw refusal;
     const name = `${plainText(disk.file)} of ${vmSourceName(state, address)}`;
     const chosen = { scope, inventory, state, disk, name };
-    const { transport, how } = await chooseTransport(chosen);
+    const { transport, how } = await (options.openExport ?? chooseTransport)(chosen);
     scope.transport = transport;
     return {
       ...transport,
@@ -103,8 +105,9 @@ export async function openVsphere(address: VsphereAddress, options: VsphereOptio
       file: undefined,
       capacity: disk.capacity,
       revision: state.snapshot?.reference.id ?? state.vm.revision,
+      changeId: disk.changeId,
       transport: how,
-      ...(scope.lease === undefined && { confirm: () => requireUnchanged(chosen) }),
+      ...(scope.lease === undefined && { confirm: () => requireUnchanged(chosen, options.openExport === undefined) }),
       reopen: () => openVsphere(address, options),
       finish: (succeeded) => scope.end(succeeded),
       close: () => void scope.end(false),
@@ -187,18 +190,20 @@ function refusalOf({ vm, snapshot }: VmState, disk: VirtualDisk): SourceError | 
 }
 
 /**
- * Checks that the disk cannot have changed while its flat file was read. Unlike a lease, reading a file does not stop
- * anybody from starting the VM or deleting the snapshot.
+ * Checks that the disk cannot have changed while its flat file or its NBD export was read. Unlike a lease, those do not
+ * stop anybody from starting the VM or deleting the snapshot.
  */
-async function requireUnchanged({ inventory, state, disk, name }: ChosenDisk): Promise<undefined> {
+async function requireUnchanged({ inventory, state, disk, name }: ChosenDisk, isFlatFile: boolean): Promise<undefined> {
   const { vm } = await inventory.readState(state.vm.reference, undefined);
   const now = { ...state, vm };
   const isFrozen =
     state.snapshot === undefined
       ? vm.revision === state.vm.revision
       : vm.snapshots.some(({ reference }) => reference.id === state.snapshot?.reference.id);
-  if (isFrozen && (refusalOf(now, disk) ?? whyNoFlatFile(now, disk)) === undefined) return;
+  const obstacle = refusalOf(now, disk) ?? (isFlatFile ? whyNoFlatFile(now, disk) : undefined);
+  if (isFrozen && obstacle === undefined) return;
   throw new SourceError("SOURCE_CHANGED", `${name} may have changed: the VM was started or modified meanwhile`, {
-    context: { restart: "from-zero" },
+    // After a change, an export that another program serves may be gone or stale.
+    context: isFlatFile ? { restart: "from-zero" } : {},
   });
 }

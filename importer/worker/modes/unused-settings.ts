@@ -90,9 +90,21 @@ const RULES: readonly Rule[] = [
   ],
   [
     ["IMPORTER_CURRENT_CHECKPOINT", "IMPORTER_PREVIOUS_CHECKPOINT", "IMPORTER_FINAL_CHECKPOINT"],
-    "a VMware source",
-    from("vddk"),
+    "a VMware or oVirt source",
+    from("vddk", "imageio"),
   ],
+  [
+    ["IMPORTER_VDDK_NBD_CONNECTION"],
+    "a VMware source with an https:// URL",
+    (run) => run.source === "vddk" && !/^vi:/i.test(run.endpoint),
+  ],
+  [["DECANT_NBDKIT_SOCKET"], "IMPORTER_VDDK_NBD_CONNECTION to be unset", (run) => run.nbdConnection === undefined],
+  [
+    ["DECANT_NBD_CERT_DIR"],
+    "an nbds:// URI in IMPORTER_VDDK_NBD_CONNECTION",
+    (run) => /^nbds:/i.test(run.nbdConnection ?? ""),
+  ],
+  [["DECANT_LAST_STAGE"], "IMPORTER_PREVIOUS_CHECKPOINT", (run) => run.checkpoint.previous !== undefined],
 ];
 
 export function unusedSettings({ env, args }: Worker, run: Run): string[] {

@@ -14,6 +14,7 @@ import { allowsNodeIdentity, type WorkerConfig } from "../../contract/config.ts"
 import { requireChecksum, requireEndpoint } from "../../contract/validate-config.ts";
 import { parseLayerSelector } from "../../contract/layer-selector.ts";
 import { UsageError } from "../../errors.ts";
+import type { BaseDisk } from "../../sources/delta.ts";
 import { URL_KINDS, type SourceOptions, type SourceTypeName } from "../../sources/registry.ts";
 import type { OpenS3Options } from "../../sources/s3/s3.ts";
 import type { Resources } from "../../system/resources.ts";
@@ -39,6 +40,8 @@ export interface SourceUse {
   /** The result of `overlayUrls`, if the caller has it already. */
   readonly overlays?: readonly string[];
   readonly targetName?: string;
+  /** Set for a delta. */
+  readonly base?: BaseDisk | undefined;
   /** The disk's file name, if a sidecar serves it. */
   readonly servedName?: Uint8Array | undefined;
   /** The length of the first range request, for a caller that needs only the start of the file. */
@@ -71,7 +74,7 @@ export function workerCall(worker: Worker, config: ImportRequest, use: SourceUse
       if (!configured.includes(name) && isOtherServer(name, images))
         return { ...given, http: withConnection(given.http, { ...connection, auth: undefined, headers: [] }) };
       const http = withConnection(given.http, connectionFor(type, connection));
-      return { ...given, ...serviceOptions(worker, config, given), http };
+      return { ...given, ...serviceOptions(worker, config, given, use.base), http };
     },
   };
   const call = new Call(options, CONVERT_RULES, resources, new Warnings(worker.mode.audience), targetName, access);
@@ -117,9 +120,12 @@ function serviceOptions(
   { env, mode, engine }: Worker,
   config: WorkerConfig,
   given: SourceOptions,
+  base: BaseDisk | undefined,
 ): Partial<SourceOptions> {
   const { accessKey, secretKey, checkpoint, uuid = "", backingFile = "", diskId = "" } = config;
   const { member = config.backingFile, thumbprint } = config.options;
+  const { nbdConnection: uri, nbdCertDir: certDir, nbdkitSocket: socket } = config;
+  const appliance = uri === undefined ? undefined : { uri, certDir };
   const usesNode = allowsNodeIdentity(env);
   const anonymousRemedy = mode.hidesNodeIdentity && !usesNode ? NO_NODE_IDENTITY : undefined;
   const credentials = awsKeys(config);
@@ -139,10 +145,10 @@ function serviceOptions(
       layer: config.layer === undefined ? undefined : parseLayerSelector(config.layer),
       decoding: engine,
     },
-    imageio: { user: accessKey ?? "", password: secretKey ?? "", diskId, checkpoint },
+    imageio: { user: accessKey ?? "", password: secretKey ?? "", diskId, snapshot: checkpoint.current, base },
     ...(mode.trustsInput && /^vi:/i.test(config.endpoint)
       ? { vsphere: { member, snapshot: checkpoint.current, thumbprint } }
-      : { vddk: { uuid, backingFile, thumbprint, checkpoint, socket: config.nbdkitSocket } }),
+      : { vddk: { uuid, backingFile, thumbprint, checkpoint, socket, appliance, base } }),
   };
 }
 

@@ -90,7 +90,8 @@ function diskIn(directory: string): Content | undefined {
 
 /** A device gets its first MiB only when the disk is complete. */
 export function dataOn(device: string): Content | undefined {
-  const head = readHead(device);
+  requireDeviceAccess(device, "target");
+  const head = readVolume(device, 0, BOOT_AREA);
   if (isUnused(head)) {
     // VMFS and some RAID members have their signature further on.
     const type = markOf(head) === undefined ? blkidType(device) : undefined;
@@ -104,14 +105,13 @@ export function dataOn(device: string): Content | undefined {
 }
 
 /** Bypasses the page cache, because another node may have written the volume. */
-function readHead(device: string): Uint8Array {
-  requireDeviceAccess(device, "target");
-  const head = new Uint8Array(BOOT_AREA);
-  const opened = new DirectReads().open(device, fs.constants.O_RDONLY, device);
+export function readVolume(name: string, offset: number, length: number): Uint8Array {
+  const bytes = new Uint8Array(length);
+  const opened = new DirectReads().open(name, fs.constants.O_RDONLY, name);
   try {
-    for (let done = 0, count = 1; count > 0 && done < head.length; done += count)
-      count = readSome(opened, head.subarray(done), done);
-    return head;
+    for (let done = 0, count = 1; count > 0 && done < length; done += count)
+      count = readSome(opened, bytes.subarray(done), offset + done);
+    return bytes;
   } finally {
     fs.closeSync(opened.fd);
   }

@@ -7,6 +7,7 @@ import { UsageError } from "../../errors.ts";
 import { openDirectoryTarget, type AnyTarget } from "../../extract/directory-target.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import type { Volume } from "../../contract/target-size.ts";
+import { openExistingDisk } from "../../targets/existing-disk.ts";
 import { reportUnmet } from "../../targets/file/attributes.ts";
 import { openFileTarget } from "../../targets/file/open-file.ts";
 import { openBlockDevice } from "../../targets/device/open-device.ts";
@@ -45,6 +46,12 @@ export function openWorkerTarget(
   throw new UsageError("cannot unpack an archive to a block volume", {
     remedy: "Use a PVC with volumeMode Filesystem.",
   });
+}
+
+/** The disk that earlier stages have left, for a delta. @throws TargetError */
+export function openCopiedDisk(kind: Volume["kind"], { paths }: Worker, config: WorkerConfig): Owned<Target> {
+  const options = { preallocate: config.preallocation, direct: config.directIo, kernel: loadKernel() };
+  return openExistingDisk(diskPath(kind, paths, config), options);
 }
 
 /** @throws TargetError */

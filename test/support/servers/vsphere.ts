@@ -79,7 +79,7 @@ export interface Vsphere {
   readonly exchanges: Exchange[];
   /** Answers instead of the simulator if it returns a promise. */
   intercept: ((exchange: Exchange) => Promise<unknown> | undefined) | undefined;
-  /** `sessions` counts the open ones; `expire-sessions`, `expire-leases`, `power-on?uuid=…`. */
+  /** `sessions` counts the open ones; `expire-sessions`, `expire-leases`, `power-on?uuid=…`, and others in main.go. */
   control(command: string): Promise<unknown>;
 }
 

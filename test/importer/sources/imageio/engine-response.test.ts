@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { faultOf, hasDisk, parseTransfer } from "../../../../importer/sources/imageio/engine-response.ts";
+import { faultOf, parseDisk, parseTransfer } from "../../../../importer/sources/imageio/engine-response.ts";
 
 const URLS =
   "<proxy_url>https://proxy/images/t</proxy_url><transfer_url>https://host/images/t?a=1&amp;b=2</transfer_url>";
@@ -42,9 +42,11 @@ describe("parsing of oVirt engine responses", () => {
   });
 
   it("detects a disk element", () => {
-    assert.equal(hasDisk(Buffer.from('<disk href="/x" id="1"><total_size>9</total_size></disk>')), true);
+    const domains = '<storage_domains><storage_domain id="a"/><storage_domain/></storage_domains>';
+    const disk = `<disk href="/x" id="1"><image_id>9</image_id>${domains}</disk>`;
+    assert.deepEqual(parseDisk(Buffer.from(disk)), { imageId: "9", storageDomains: ["a"] });
     for (const other of ["<error/>", "<disks><disk id='1'/></disks>", "<html>", ""]) {
-      assert.equal(hasDisk(Buffer.from(other)), false, other);
+      assert.equal(parseDisk(Buffer.from(other)), undefined, other);
     }
   });
 

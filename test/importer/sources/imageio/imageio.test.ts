@@ -47,7 +47,6 @@ async function withEngine<T>(settings: Partial<EngineSettings>, use: (opened: Op
         user: USER,
         password: PASSWORD,
         diskId: DISK_ID,
-        checkpoint: { current: undefined, previous: undefined },
         signal: new AbortController().signal,
         clock,
         ...changes,
@@ -277,7 +276,7 @@ describe("source: imageio", () => {
       await assert.rejects(open({ diskId: "else" }), fails(stub, "SOURCE_NOT_FOUND", /^disk else not found/));
       assert.equal(stub.tokensInUse(), 0);
       await assert.rejects(open({ endpoint: "ftp://host" }), UsageError);
-      await assert.rejects(open({ checkpoint: { current: "a", previous: undefined } }), UsageError);
+      await assert.rejects(open({ snapshot: "a" }), fails(stub, "SOURCE_NOT_FOUND", /has no snapshot "a"/));
     });
     const faultXml = "<fault><reason>Operation Failed</reason><detail>[Too many transfers]</detail></fault>";
     const fault = ({ what }: Call) => (what.endsWith("imagetransfers") ? { status: 409, body: faultXml } : undefined);

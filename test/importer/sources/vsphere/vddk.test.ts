@@ -16,7 +16,7 @@ import { requireTools } from "../../../support/tools.ts";
 const OPTIONS: VddkOptions = {
   uuid: "42161d28-2b0c-4a4c-9f52-5c0b0c2b7c11",
   backingFile: "[datastore] vm/disk.vmdk",
-  checkpoint: { current: undefined, previous: undefined, final: undefined },
+  checkpoint: { current: undefined, final: undefined },
   socket: undefined,
   endpoint: "https://vcenter.invalid",
   http: { ...defaultHttpOptions, stallMs: 2000 },
@@ -39,14 +39,9 @@ describe("source: vddk", () => {
     await refused({}, /^no user name and password for vcenter\.invalid\. Put them in the Secret/);
   });
 
-  it("rejects every checkpoint but a single final one, and that one too with an nbdkit", async () => {
-    const single = { current: "snapshot-7", previous: undefined, final: "true" };
-    await refused(
-      { checkpoint: { ...OPTIONS.checkpoint, previous: "52 de" } },
-      /^previous checkpoint set without current$/,
-    );
-    await refused({ checkpoint: { ...single, previous: "52 de" } }, /^multi-stage imports .* need VDDK/);
-    await refused({ checkpoint: { ...single, final: "false" } }, /^multi-stage imports .* need VDDK/);
+  it("needs a copy appliance for every checkpoint but a single final one, which an nbdkit cannot serve", async () => {
+    const single = { current: "snapshot-7", final: "true" };
+    await refused({ checkpoint: { ...single, final: "false" } }, /^a multi-stage import .* copy appliance/);
     await refused(
       { socket: "/nowhere", checkpoint: single },
       /^checkpoints are not supported with DECANT_NBDKIT_SOCKET/,

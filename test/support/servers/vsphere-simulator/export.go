@@ -31,6 +31,9 @@ var faults = map[string]types.BaseMethodFault{
 }
 
 func (s *server) hook(ctx *simulator.Context, method *simulator.Method) (mo.Reference, types.BaseMethodFault) {
+	if ctx.Session != nil && method.Name == "QueryChangedDiskAreas" {
+		return s.trackerFor(method), nil
+	}
 	if ctx.Session == nil || (method.Name != "ExportVm" && method.Name != "ExportSnapshot") {
 		return nil, nil
 	}

@@ -25,6 +25,8 @@ type diskConfig struct {
 	Parents    []string
 	Capacity   int64
 	Bus, Unit  int32
+	ChangeId   string
+	Changes    []types.DiskChangeExtent
 }
 
 func (s *server) createInventory() {
@@ -76,6 +78,7 @@ func (s *server) devices(disks []diskConfig, datastore *simulator.Datastore) []t
 			file := types.VirtualDeviceFileBackingInfo{FileName: s.onDatastore(chain[link]), Datastore: &datastore.Self}
 			backing = &types.VirtualDiskFlatVer2BackingInfo{VirtualDeviceFileBackingInfo: file, DiskMode: disk.Mode, Parent: backing}
 		}
+		backing.ChangeId = disk.ChangeId
 		devices = append(devices, &types.VirtualDisk{
 			VirtualDevice: types.VirtualDevice{
 				Key:           2000 + 16*disk.Bus + disk.Unit,

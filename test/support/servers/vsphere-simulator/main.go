@@ -36,6 +36,8 @@ type server struct {
 	model  *simulator.Model
 	client *vim25.Client
 	leases []*simulator.HttpNfcLease
+	// The disks of each snapshot that a test has taken, oldest first.
+	history [][]diskConfig
 }
 
 func must[T any](value T, err error) T {
@@ -86,8 +88,13 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			lease.State = types.HttpNfcLeaseStateError
 		}
 	case "/test/power-on":
-		vm := must(object.NewSearchIndex(s.client).FindByUuid(ctx, nil, r.URL.Query().Get("uuid"), true, nil))
-		check(must(vm.(*object.VirtualMachine).PowerOn(ctx)).Wait(ctx))
+		check(must(s.findVm(ctx, r.FormValue("uuid")).PowerOn(ctx)).Wait(ctx))
+	case "/test/power-off":
+		check(must(s.findVm(ctx, r.FormValue("uuid")).PowerOff(ctx)).Wait(ctx))
+	case "/test/snapshot":
+		check(json.NewEncoder(w).Encode(s.takeSnapshot(ctx, r.FormValue("file"))))
+	case "/test/remove-snapshot":
+		check(must(s.findVm(ctx, r.FormValue("uuid")).RemoveSnapshot(ctx, r.FormValue("id"), false, nil)).Wait(ctx))
 	default:
 		cookie, err := r.Cookie(soap.SessionCookieName)
 		if strings.HasPrefix(r.URL.Path, "/folder/") && (err != nil || !s.sessions(ctx)[cookie.Value]) {

@@ -1,0 +1,53 @@
+/**
+ * Streams some ranges of an export, one after the other. Many reads are in flight, since the ranges are often short.
+ */
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
+import { KIB } from "../../../formats/helpers/bytes.ts";
+import { PieceQueue, type PieceRange } from "../../io/piece-queue.ts";
+import type { NbdExport } from "./nbd-client.ts";
+
+const READ_LENGTH = 128 * KIB;
+const MAX_CONCURRENT_READS = 64;
+
+export class RangesStream implements ByteStream {
+  readonly #wanted: Iterator<PieceRange>;
+  readonly #pieces: PieceQueue;
+  /** How much of the first piece has been delivered. */
+  #taken = 0;
+
+  /** @param ranges aligned to the export's block size */
+  constructor(client: NbdExport, ranges: Iterable<PieceRange>) {
+    const spare: ArrayBufferLike[] = [];
+    this.#wanted = piecesOf(ranges, Math.min(READ_LENGTH, client.maxReadLength));
+    this.#pieces = new PieceQueue(MAX_CONCURRENT_READS, {
+      fetch: ({ start, end }) =>
+        client.read(start, Buffer.from(spare.pop() ?? new ArrayBuffer(READ_LENGTH), 0, end - start)),
+      taken: ({ buffer }) => spare.push(buffer),
+    });
+  }
+
+  /** @throws SourceError; Interrupted if the stream is closed during the read */
+  async read(into: Uint8Array): Promise<number> {
+    const pieces = this.#pieces;
+    while (!pieces.isClosed && !pieces.isFull) {
+      const next = this.#wanted.next();
+      if (next.done === true) break;
+      pieces.add(next.value);
+    }
+    const { first } = pieces;
+    if (first === undefined || into.length === 0) return 0;
+    const count = await pieces.take(into, first.start + this.#taken);
+    this.#taken = pieces.first === first ? this.#taken + count : 0;
+    return count;
+  }
+
+  /** Does not close the client, which belongs to the caller. */
+  close(): void {
+    this.#pieces.close();
+  }
+}
+
+function* piecesOf(ranges: Iterable<PieceRange>, length: number): Generator<PieceRange> {
+  for (const { start, end } of ranges)
+    for (let at = start; at < end; at += length) yield { start: at, end: Math.min(end, at + length) };
+}

@@ -1,0 +1,68 @@
+/**
+ * Asks vSphere's changed block tracking what a guest has written between two snapshots.
+ */
+import { quoted } from "../../../formats/archives/shown-names.ts";
+import { children } from "../../../formats/archives/xml.ts";
+import { amended } from "../../../formats/errors.ts";
+import { SourceError, UsageError } from "../../errors.ts";
+import { START_OVER, type BaseDisk } from "../delta.ts";
+import { ChangedBlocks } from "./changed-blocks.ts";
+import type { ChosenDisk } from "./choose-transport.ts";
+import { isChangeId, isSameDisk } from "./disks.ts";
+import { faultType } from "./session.ts";
+import { child, childCount, referenceTo } from "./soap.ts";
+
+const METHOD = "QueryChangedDiskAreas";
+
+/** The faults for a change ID that vSphere no longer knows. */
+const UNKNOWN_CHANGE_ID: readonly unknown[] = ["FileFault", "InvalidArgument"];
+
+/**
+ * @param alignment of the export's reads
+ * @throws SourceError, UsageError, Interrupted
+ */
+export async function queryChanges(chosen: ChosenDisk, base: BaseDisk, alignment: number): Promise<ChangedBlocks> {
+  const { scope, state, disk } = chosen;
+  const { session, signal } = scope;
+  if (state.snapshot === undefined) throw new Error("a delta needs a snapshot");
+  const query = {
+    snapshot: referenceTo(state.snapshot.reference),
+    deviceKey: disk.key,
+    startOffset: "0",
+    changeId: await changeIdOf(chosen, base),
+  };
+  const changed = new ChangedBlocks(disk.capacity, alignment);
+  // An answer covers only a part of the disk, and that part may have no changes.
+  for (let offset = 0; offset < disk.capacity;) {
+    const answer = await session
+      .call(METHOD, state.vm.reference, { ...query, startOffset: String(offset) }, { signal })
+      .catch(explainFault);
+    const page = child(answer, "returnval") ?? {};
+    const [start = Infinity, length = 0] = [childCount(page, "startOffset"), childCount(page, "length")];
+    if (start > offset || start + length <= offset) throw session.invalid(METHOD);
+    for (const area of children(page, "changedArea")) {
+      const [from, count] = [childCount(area, "start"), childCount(area, "length")];
+      if (from === undefined || count === undefined || from >= disk.capacity) throw session.invalid(METHOD);
+      changed.add({ start: from, end: from + count });
+    }
+    offset = start + length;
+  }
+  return changed;
+}
+
+/** The recorded ID comes before a lookup, because the earlier snapshot has usually been removed. */
+async function changeIdOf({ inventory, state, disk }: ChosenDisk, { checkpoint, stage }: BaseDisk): Promise<string> {
+  if (isChangeId(checkpoint)) return checkpoint;
+  if (stage?.changeId !== undefined) return stage.changeId;
+  const { disks } = await inventory.readState(state.vm.reference, checkpoint);
+  const changeId = disks.find((earlier) => isSameDisk(earlier, disk))?.changeId;
+  if (changeId !== undefined) return changeId;
+  throw new UsageError(`the snapshot ${quoted(checkpoint)} has no change ID for the disk ${quoted(disk.file)}`, {
+    remedy: START_OVER,
+  });
+}
+
+function explainFault(error: unknown): never {
+  if (!(error instanceof SourceError) || !UNKNOWN_CHANGE_ID.includes(faultType(error))) throw error;
+  throw amended(error, { remedy: `Changed block tracking may have been reset since the last stage. ${START_OVER}` });
+}
