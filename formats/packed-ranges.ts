@@ -3,10 +3,13 @@
  * elsewhere which ranges they are. All other ranges are holes, as in an overlay.
  */
 import { GIB } from "./helpers/bytes.ts";
-import { MAX_ANNOUNCED, type DiskImage, type Extent } from "./disk-format.ts";
+import type { DiskImage, Extent } from "./disk-format.ts";
 
 /** The most data in one announcement. The zero ranges in it are kept in memory until the next one. */
 const MAX_ANNOUNCED_LENGTH = GIB;
+
+/** Longer lists would outlive the young generation of the heap. */
+const MAX_ANNOUNCED_RANGES = 256;
 
 /** @param ranges ascending and disjoint */
 export function packedRanges(
@@ -28,7 +31,7 @@ export function packedRanges(
           const length = Math.min(MAX_ANNOUNCED_LENGTH, end - offset);
           batch.push({ kind: "data", offset, length, stored: { encoding: "plain", offset: packed, length } });
           packed += length;
-          if (batch.length < MAX_ANNOUNCED && packed - batchStart < MAX_ANNOUNCED_LENGTH) continue;
+          if (batch.length < MAX_ANNOUNCED_RANGES && packed - batchStart < MAX_ANNOUNCED_LENGTH) continue;
           yield batch;
           [batch, batchStart] = [[], packed];
           // Wait for the batch's data, so that the extents which the driver holds are few.

@@ -26,7 +26,8 @@ export async function readDocument(
   maxLength: number,
 ): Promise<Document> {
   const { status, headers, body } = await client.send(location, { method: "GET", ...request });
-  const bytes = new Uint8Array(maxLength + 1);
+  // Zeroing the buffer would make all of it resident, and most documents are far below their limit.
+  const bytes = new Uint8Array(Buffer.allocUnsafeSlow(maxLength + 1).buffer);
   try {
     const length = await readFully(body, bytes);
     if (length > maxLength) {

@@ -17,4 +17,4 @@ export interface BaseDisk {
 }
 
 /** The remedy if no delta can bring the copy up to date. */
-export const START_OVER = "Copy the whole disk again, to a new volume.";
+export const START_OVER = "Copy the whole disk again, with an empty previous checkpoint.";

@@ -12,12 +12,16 @@ import { codeOf, SocketError } from "../../network/redact.ts";
  */
 const SPARE_LENGTH = 8 * 1024;
 
+const NOTHING = new Uint8Array(0);
+
 export class ExactSocket {
   /** Use it only to write and to close. Received bytes must be read through this class. */
   readonly socket: net.Socket;
   readonly #spare = new Uint8Array(SPARE_LENGTH);
   /** The received bytes that no read has taken yet. The socket stays paused until they are taken. */
-  #unread: Uint8Array = this.#spare.subarray(0, 0);
+  #unread: Uint8Array = NOTHING;
+  /** The memory of `#unread`, if Node.js has allocated it for those bytes alone. */
+  #chunk: ArrayBuffer | undefined;
   /** The part of the pending read's buffer that is not filled yet. */
   #missing: Uint8Array = this.#unread;
   #waiting: PromiseWithResolvers<void> | undefined;
@@ -38,6 +42,7 @@ export class ExactSocket {
     // For TLS on an existing connection, Node.js ignores `onread` and emits `data` events instead.
     this.socket.on("data", (chunk: Buffer<ArrayBuffer>) => {
       onData();
+      if (chunk.length === chunk.buffer.byteLength) this.#chunk = chunk.buffer;
       this.#take(chunk);
       if (this.#missing.length === 0) this.#waiting?.resolve();
       if (this.#unread.length > 0) this.socket.pause();
@@ -45,6 +50,11 @@ export class ExactSocket {
     this.socket.on("error", (error) => this.#finish(new SocketError(error.message, codeOf(error))));
     this.socket.on("end", () => this.#finish(prematureClose()));
     this.socket.on("close", () => this.#finish(prematureClose()));
+  }
+
+  /** How many bytes `fill` can deliver at once. */
+  get buffered(): number {
+    return this.#unread.length;
   }
 
   /**
@@ -63,10 +73,14 @@ export class ExactSocket {
   }
 
   #take(bytes: Uint8Array): void {
-    const part = bytes.subarray(0, this.#missing.length);
+    const part = bytes.length > this.#missing.length ? bytes.subarray(0, this.#missing.length) : bytes;
     this.#missing.set(part);
-    this.#missing = this.#missing.subarray(part.length);
-    this.#unread = bytes.subarray(part.length);
+    this.#missing = part.length < this.#missing.length ? this.#missing.subarray(part.length) : NOTHING;
+    this.#unread = part.length < bytes.length ? bytes.subarray(part.length) : NOTHING;
+    if (this.#unread.length > 0) return;
+    // Detaching frees the memory at once. The garbage collector would let 64 MiB gather, and take longer than TLS.
+    this.#chunk?.transfer(0);
+    this.#chunk = undefined;
   }
 
   #finish(error: Error): void {

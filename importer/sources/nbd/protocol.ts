@@ -68,7 +68,7 @@ export function lengthAnd(text: string): Buffer {
 }
 
 export function commandRequest(command: number, cookie: number, offset: number, length: number): Buffer {
-  const request = Buffer.alloc(28);
+  const request = Buffer.allocUnsafe(28).fill(0);
   request.writeUInt32BE(REQUEST_MAGIC, 0);
   request.writeUInt16BE(command, 6);
   request.writeUInt32BE(cookie, 12);

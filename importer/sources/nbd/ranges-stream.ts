@@ -6,14 +6,19 @@ import { KIB } from "../../../formats/helpers/bytes.ts";
 import { PieceQueue, type PieceRange } from "../../io/piece-queue.ts";
 import type { NbdExport } from "./nbd-client.ts";
 
-const READ_LENGTH = 128 * KIB;
+const READ_LENGTH = 64 * KIB;
 const MAX_CONCURRENT_READS = 64;
+
+/** Requests are cheaper if several are sent together. */
+const READS_AT_ONCE = 8;
 
 export class RangesStream implements ByteStream {
   readonly #wanted: Iterator<PieceRange>;
   readonly #pieces: PieceQueue;
   /** How much of the first piece has been delivered. */
   #taken = 0;
+  /** The free places in the queue. */
+  #freed = MAX_CONCURRENT_READS;
 
   /** @param ranges aligned to the export's block size */
   constructor(client: NbdExport, ranges: Iterable<PieceRange>) {
@@ -29,21 +34,27 @@ export class RangesStream implements ByteStream {
   /** @throws SourceError; Interrupted if the stream is closed during the read */
   async read(into: Uint8Array): Promise<number> {
     const pieces = this.#pieces;
-    while (!pieces.isClosed && !pieces.isFull) {
-      const next = this.#wanted.next();
-      if (next.done === true) break;
-      pieces.add(next.value);
-    }
+    if (this.#freed >= READS_AT_ONCE) this.#request();
     const { first } = pieces;
     if (first === undefined || into.length === 0) return 0;
     const count = await pieces.take(into, first.start + this.#taken);
-    this.#taken = pieces.first === first ? this.#taken + count : 0;
+    this.#taken += count;
+    if (pieces.first !== first) [this.#taken, this.#freed] = [0, this.#freed + 1];
     return count;
   }
 
   /** Does not close the client, which belongs to the caller. */
   close(): void {
     this.#pieces.close();
+  }
+
+  #request(): void {
+    this.#freed = 0;
+    while (!this.#pieces.isClosed && !this.#pieces.isFull) {
+      const next = this.#wanted.next();
+      if (next.done === true) return;
+      this.#pieces.add(next.value);
+    }
   }
 }
 

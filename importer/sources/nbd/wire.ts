@@ -8,7 +8,7 @@ import { asError, Interrupted, SourceError } from "../../errors.ts";
 import { tlsProblem } from "../../http/failure.ts";
 import type { Throttle } from "../../http/response/body-reader.ts";
 import { CONNECT_OPTIONS } from "../../network/local-lookup.ts";
-import { codeOf, plainText } from "../../network/redact.ts";
+import { codeOf, plainText, SocketError } from "../../network/redact.ts";
 import { startTls } from "../../network/route.ts";
 import { ExactSocket } from "./exact-socket.ts";
 import type { NbdServer } from "./uri.ts";
@@ -80,7 +80,7 @@ export class Wire {
     } catch (error) {
       if (this.#isClosed) throw new Interrupted();
       const message = `the TLS handshake with ${this.name} failed`;
-      const problem = tlsProblem(error);
+      const problem = tlsProblem(new SocketError(asError(error).message, codeOf(error)));
       if (problem === undefined) throw new SourceError("SOURCE_UNAVAILABLE", message, { cause: asError(error) });
       throw new SourceError("SOURCE_TLS", `${message}: ${problem.reason}`, { remedy: problem.remedy });
     }
@@ -90,13 +90,19 @@ export class Wire {
    * Reads the next `length` bytes.
    * @throws SourceError SOURCE_UNAVAILABLE, SOURCE_TRUNCATED; Interrupted once the connection was closed with `close`
    */
-  async read(length: number): Promise<Buffer> {
-    const bytes = Buffer.alloc(length);
-    await this.readInto(bytes);
-    return bytes;
+  read(length: number): Buffer | Promise<Buffer> {
+    // Node.js's pool is several times cheaper than a buffer for each header.
+    const bytes = Buffer.allocUnsafe(length);
+    return this.readInto(bytes)?.then(() => bytes) ?? bytes;
   }
 
-  async readInto(bytes: Uint8Array): Promise<void> {
+  /** @returns undefined if the bytes had already arrived, as a reply's headers mostly have */
+  readInto(bytes: Uint8Array): Promise<void> | undefined {
+    const isAtHand = this.#throttle === undefined && bytes.length <= this.#reader.buffered;
+    return isAtHand ? this.#reader.fill(bytes) : this.#receive(bytes);
+  }
+
+  async #receive(bytes: Uint8Array): Promise<void> {
     try {
       const step = this.#throttle?.pieceLength ?? bytes.length;
       for (let at = 0; at < bytes.length; at += step) {
@@ -117,7 +123,14 @@ export class Wire {
   }
 
   write(bytes: Uint8Array): void {
-    if (!this.#isClosed) this.#socket.write(bytes);
+    if (this.#isClosed) return;
+    const socket = this.#socket;
+    // Requests that are made together share one system call and one TLS record.
+    if (socket.writableCorked === 0) {
+      socket.cork();
+      queueMicrotask(() => socket.uncork());
+    }
+    socket.write(bytes);
   }
 
   /** The error for a protocol violation. */

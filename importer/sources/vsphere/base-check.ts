@@ -24,7 +24,7 @@ export async function requireSameBase(client: NbdExport, changed: ChangedBlocks,
     if (exported.equals(base.read({ start, end }))) return;
     const message = `${client.name} and the volume hold different disks: they differ at ${start}, where vSphere reports no change`;
     throw new SourceError("SOURCE_CHANGED", message, {
-      remedy: `Check that the NBD address is this disk's. If it is: ${START_OVER}`,
+      remedy: `Check that the NBD address is this disk's. If it is, the volume is wrong. ${START_OVER}`,
     });
   };
   await Promise.all(

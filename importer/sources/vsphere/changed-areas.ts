@@ -14,6 +14,9 @@ import { child, childCount, referenceTo } from "./soap.ts";
 
 const METHOD = "QueryChangedDiskAreas";
 
+/** An area as vSphere writes it. The XML parser would need 25 MB for an answer's thousands, so it gets only other forms. */
+const PLAIN_AREA = /<changedArea><start>(\d{1,15})<\/start><length>(\d{1,15})<\/length><\/changedArea>/g;
+
 /** The faults for a change ID that vSphere no longer knows. */
 const UNKNOWN_CHANGE_ID: readonly unknown[] = ["FileFault", "InvalidArgument"];
 
@@ -32,19 +35,28 @@ export async function queryChanges(chosen: ChosenDisk, base: BaseDisk, alignment
     changeId: await changeIdOf(chosen, base),
   };
   const changed = new ChangedBlocks(disk.capacity, alignment);
+  const add = (start: number | undefined, length: number | undefined): void => {
+    if (start === undefined || length === undefined || start >= disk.capacity) throw session.invalid(METHOD);
+    changed.add({ start, end: start + length });
+  };
+  const sift = (response: Uint8Array): Uint8Array => {
+    const rest = Buffer.from(response)
+      .toString("latin1")
+      .replaceAll(PLAIN_AREA, (_, start: string, length: string) => {
+        add(Number(start), Number(length));
+        return "";
+      });
+    return Buffer.from(rest, "latin1");
+  };
   // An answer covers only a part of the disk, and that part may have no changes.
   for (let offset = 0; offset < disk.capacity;) {
     const answer = await session
-      .call(METHOD, state.vm.reference, { ...query, startOffset: String(offset) }, { signal })
+      .call(METHOD, state.vm.reference, { ...query, startOffset: String(offset) }, { signal, sift })
       .catch(explainFault);
     const page = child(answer, "returnval") ?? {};
     const [start = Infinity, length = 0] = [childCount(page, "startOffset"), childCount(page, "length")];
     if (start > offset || start + length <= offset) throw session.invalid(METHOD);
-    for (const area of children(page, "changedArea")) {
-      const [from, count] = [childCount(area, "start"), childCount(area, "length")];
-      if (from === undefined || count === undefined || from >= disk.capacity) throw session.invalid(METHOD);
-      changed.add({ start: from, end: from + count });
-    }
+    for (const area of children(page, "changedArea")) add(childCount(area, "start"), childCount(area, "length"));
     offset = start + length;
   }
   return changed;

@@ -47,6 +47,8 @@ export interface CallOptions {
   readonly isOfSession?: boolean;
   /** A transfer is under way, so the call is retried through an outage. */
   readonly policy?: "continuation";
+  /** Takes a long list out of the response, and returns the rest for the XML parser. */
+  readonly sift?: (response: Uint8Array) => Uint8Array;
 }
 
 interface Service {
@@ -222,7 +224,7 @@ export class Session {
       MAX_RESPONSE_LENGTH,
     );
     cookies.store(this.url, answer.headers.get("set-cookie"));
-    const response = parseResponse(answer.bytes, method);
+    const response = parseResponse(options.sift?.(answer.bytes) ?? answer.bytes, method);
     if (response === undefined) throw this.invalid(method);
     if ("fault" in response) throw this.failure(method, response.fault);
     return response.result;
