@@ -12,6 +12,7 @@ import {
   type StartedWorker,
   type WorkerPlace,
   type WorkerResult,
+  type WorkerStart,
 } from "../process/worker.ts";
 import { withLoopDevice } from "../system/loop-device.ts";
 import { withTemporaryFolder } from "../system/temporary-folder.ts";
@@ -54,10 +55,10 @@ export class Stages {
     this.#controller = controller;
   }
 
-  start(env: Env, under: readonly string[] = []): StartedWorker {
+  start(env: Env, more: WorkerStart = {}): StartedWorker {
     const own = { DECANT_CONTROLLER: "1", DECANT_LAST_STAGE: this.last ? JSON.stringify(this.last) : "" };
     const size = { IMPORTER_IMAGE_SIZE: String(Math.ceil((this.#size + MIB) * 1.06)) };
-    return startWorker(this.place, { env: { ...size, ...(this.#controller === "decant" && own), ...env }, under });
+    return startWorker(this.place, { env: { ...size, ...(this.#controller === "decant" && own), ...env }, ...more });
   }
 
   /** Asserts that the stage succeeds, and that the volume then holds `expected`. */
