@@ -22,6 +22,7 @@ import { activeCdi } from "../plan/cdi-config/plan-cdi.ts";
 import type { ClusterFacts, ControllerSettings, FoundCertificates } from "../plan/common/cluster-facts.ts";
 import { primeRef, requestedOperation } from "../plan/data-volume/claim-to-fill.ts";
 import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
+import { endingOf } from "../plan/data-volume/worker/ending.ts";
 import { scratchName, workerNameOf } from "../plan/data-volume/worker/object-name.ts";
 import { Turns } from "./turns.ts";
 
@@ -120,8 +121,13 @@ function orphansOf(
     // These other writer pods count as orphans while they run. One that has ended may be retained for its log, until
     // its PVC is being deleted.
     const retains = annotationsOf(claim)[ANNOTATIONS.podRetain] === "true" && !isTerminating(claim);
-    return writers.filter((pod) => pod.metadata.namespace === claim.metadata.namespace && !(retains && hasEnded(pod)));
+    return writers.filter((pod) => pod.metadata.namespace === claim.metadata.namespace && !(retains && hasExited(pod)));
   });
+}
+
+/** A pod's phase lags behind its worker's exit. */
+function hasExited(pod: Pod): boolean {
+  return hasEnded(pod) || endingOf(pod)?.how === "complete";
 }
 
 function isWriter(pod: Pod): boolean {

@@ -219,6 +219,17 @@ describe("a multi-stage import", () => {
     assert.deepEqual(await outcome(warm.cluster), ["Succeeded", "snapshot-2"]);
   });
 
+  it("retains the final stage's pod, whose phase lags behind its exit", async () => {
+    const warm = await paused({ ...IN_PLACE, [ANNOTATIONS.podRetain]: "true" });
+    const { cluster } = warm;
+    await warm.append(true);
+    await cluster.run(100, () => cluster.all("Pod")[1]?.status.containerStatuses?.[0].state.terminated !== undefined);
+    cluster.model.isNodeLost = true;
+    assert.equal(await stateAtRest(warm), "Succeeded");
+    const { metadata, status } = cluster.all("Pod")[1];
+    assert.deepEqual([status.phase, metadata.deletionTimestamp], ["Running", undefined]);
+  });
+
   it("deletes a retained pod whose scratch PVC the next stage may need", async () => {
     const warm = new WarmMigration(IMAGEIO);
     const { endingOf } = warm.cluster.model;
