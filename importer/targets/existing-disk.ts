@@ -64,6 +64,7 @@ class ExistingDisk implements Owned<Target> {
   readonly sectorSize: number;
   readonly capacity: number;
   readonly keepsData = true;
+  readonly guestSectorSize: number | undefined;
   readonly writer: WriterSpec;
   readonly warnings: Warnings;
   readonly thread = new Thread();
@@ -82,7 +83,8 @@ class ExistingDisk implements Owned<Target> {
     const geometry = stat.isBlockDevice() ? deviceGeometry(fd, stat.rdev, kernel) : undefined;
     this.kind = geometry === undefined ? "file" : "block-device";
     this.name = name;
-    this.sectorSize = geometry?.logicalSectorSize ?? 1;
+    this.guestSectorSize = geometry?.logicalSectorSize;
+    this.sectorSize = this.guestSectorSize ?? 1;
     this.capacity = geometry?.size ?? stat.size;
     this.warnings = warnings;
     const sectorSize = geometry === undefined && direct ? PAGE : this.sectorSize;

@@ -142,6 +142,12 @@ it("a stage from VMware under CDI", { skip }, (t) =>
       await stages.succeeds({ ...delta, ...checkpoints(id, second.id) }, disks[0]!.bytes());
     });
 
+    await t.test("is applied by a standalone worker too, whatever it does about other disks", async () => {
+      vm.change();
+      const env = { ...delta, ...checkpoints((await vm.snapshot()).id, second.changeIds[0]) };
+      await stages.succeeds(env, disks[0]!.bytes(), { args: ["--standalone", "--keep-existing"] });
+    });
+
     await t.test("fails if its snapshot is removed meanwhile", async () => {
       const { id } = await vm.snapshot();
       on(vsphere, QUERY, Infinity, async (exchange) => {

@@ -62,8 +62,8 @@ export class Stages {
   }
 
   /** Asserts that the stage succeeds, and that the volume then holds `expected`. */
-  async succeeds(env: Env, expected: Buffer): Promise<WorkerResult> {
-    const result = await this.start(env).ended;
+  async succeeds(env: Env, expected: Buffer, more?: WorkerStart): Promise<WorkerResult> {
+    const result = await this.start(env, more).ended;
     assert.match(result.message ?? "", /"message":"Import Complete/, result.log);
     assert.equal(result.status, 0);
     this.last = (JSON.parse(result.message ?? "") as { stage?: Stage }).stage;
