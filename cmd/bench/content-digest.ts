@@ -5,7 +5,7 @@
 import { createCipheriv } from "node:crypto";
 import { isZero } from "../../formats/helpers/bytes.ts";
 import { diskFormats } from "../../formats/registry.ts";
-import { readPieces } from "../../importer/engine/disk-reader.ts";
+import { readPieces } from "../../importer/io/disk-reader.ts";
 import { driveParser } from "../../importer/io/drive-parser.ts";
 import { openFile } from "../../importer/sources/file.ts";
 

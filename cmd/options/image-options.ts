@@ -101,7 +101,7 @@ export function outputOption(): Option {
 }
 
 export function threadsOption(): Option {
-  return new Option("--threads <n>", "threads that decode, compress and write")
+  return new Option("--threads <n>", "threads that decode and compress")
     .default(defaultThreads(), "the usable cores, at most 8")
     .argParser(parseThreads);
 }

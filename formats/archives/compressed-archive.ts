@@ -32,8 +32,6 @@ export interface ArchiveContext {
 
 export interface CompressedArchive {
   readonly name: "zip" | "7z";
-  /** See `Codec.isSlow`. */
-  readonly isSlow?: true;
   /** @param head the first 64 KiB of the file, or all of it */
   probe(head: Uint8Array): boolean;
   /** Used if the member does not state its size. */

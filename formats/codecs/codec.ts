@@ -30,8 +30,6 @@ export const DEFAULT_DECODING: DecodeOptions = {
 
 export interface Codec {
   readonly name: "gzip" | "zstd" | "xz" | "bzip2" | "lzma" | "lz4";
-  /** Set if decoding is so slow that a second writer thread would only waste memory. */
-  readonly isSlow?: true;
   /** @param head the first 64 KiB of the stream, or all of it */
   probe(head: Uint8Array): boolean;
   /**

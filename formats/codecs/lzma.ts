@@ -20,7 +20,6 @@ const SIZE_UNKNOWN = 0xffff_ffff; // both halves
 
 export const lzma: Codec = {
   name: "lzma",
-  isSlow: true,
   probe(head) {
     if (head.length <= HEADER_LENGTH || (head[0] ?? 0) > MAX_PROPERTIES) return false;
     const view = viewOf(head);

@@ -66,7 +66,6 @@ export interface FlatLayout {
 /** Placed, in any order: blocks are appended at their first write, and a table maps them. */
 interface TableLayout {
   readonly kind: "table";
-  /** Called in each thread, so the result must have no state. */
   open(options: FormatOptions, compression?: Compression): Table;
 }
 

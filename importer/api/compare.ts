@@ -1,11 +1,11 @@
 /**
  * compare(): whether two images of any format hold the same disk.
  */
-import type { DiskPiece } from "../targets/target-reader.ts";
+import type { DiskPiece } from "../io/range-reader.ts";
 import { amended, FormatError } from "../../formats/errors.ts";
 import { advise, replaceOption, wordWarnings, type Audience } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
-import { DiskReader, readPieces } from "../engine/disk-reader.ts";
+import { DiskReader, readPieces } from "../io/disk-reader.ts";
 import { firstDifference } from "../engine/first-difference.ts";
 import { RemoteComparison } from "../engine/remote/compare-remote.ts";
 import { SourceError, UsageError } from "../errors.ts";

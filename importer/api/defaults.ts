@@ -9,7 +9,7 @@ import { DEFAULT_MEMORY_LIMIT, type DecoderChoice } from "../../formats/codecs/c
 import type { Environment } from "../contract/config.ts";
 import { readMachine, type Machine } from "../system/machine/machine.ts";
 import { NULL_TARGET } from "../targets/null.ts";
-import { WRITE_BEHIND_WINDOW } from "../targets/write-behind.ts";
+import { WRITE_BEHIND_WINDOW } from "../targets/writer/write-behind.ts";
 
 const MAX_THREADS = 8;
 const MAX_PARALLEL_MEMORY = GIB;

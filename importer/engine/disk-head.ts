@@ -9,7 +9,7 @@ import { CATALOG_LENGTH, catalogOffset } from "../../formats/partitions/el-torit
 import { firmwareOf, TABLE_LENGTH, type Firmware } from "../../formats/partitions/firmware.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
-import { ExtentReader } from "./disk-reader.ts";
+import { ExtentReader } from "../io/disk-reader.ts";
 import type { StreamCopier } from "./stream/copy-stream.ts";
 
 /** A stream is read no further than this offset. It leaves room for a VHDX, whose first block is at 8 MiB. */

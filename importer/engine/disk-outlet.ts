@@ -4,7 +4,6 @@
 import type { Extent } from "../../formats/disk-format.ts";
 import { TargetError } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
-import type { DiskSums } from "./disk-sums.ts";
 import type { JobLedger } from "./jobs/job-ledger.ts";
 import type { JobPool } from "./threads/job-pool.ts";
 import { inlineJob, type JobResult } from "./jobs/job.ts";
@@ -30,7 +29,7 @@ export interface DiskOutlet {
   zero(offset: number, length: number): void;
   /** Reports an unallocated range. It reads as zeros, except in an overlay. */
   hole(offset: number, length: number): void;
-  /** Writes data that the parser supplies itself, which needs no job. */
+  /** Writes data that the parser supplies itself. */
   inline(bytes: Uint8Array, offset: number): void;
   /** Records the zero ranges that a finished job found. */
   jobDone(result: JobResult): void;
@@ -76,29 +75,18 @@ export function checkFits({ capacity, name }: Target, end: number, size?: number
   });
 }
 
-export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, sums?: DiskSums): DiskOutlet {
+export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal): DiskOutlet {
   const { zeros } = target;
-  let lastInline: Promise<void> | undefined;
   const outlet: DiskOutlet = {
     pool,
-    minHoleLength: target.ordered?.blocks?.size,
-    isOrdered: pool.isOrdered,
+    minHoleLength: target.blocks?.size,
+    isOrdered: target.isOrdered === true,
     checkFits: (end) => checkFits(target, end),
     data: (offset, length) => zeros.remove(offset, length),
     zero: (offset, length) => zeros.add(offset, length),
     hole: (offset, length) => zeros.add(offset, length),
-    async settle() {
-      await lastInline;
-      await zeros.settle(signal);
-    },
-    inline(bytes, offset) {
-      if (!pool.isOrdered) {
-        sums?.add(bytes, offset);
-        lastInline = target.writeAt(bytes, offset);
-      } else lastInline = pool.submitNow(inlineJob(bytes, offset), (result) => outlet.jobDone(result));
-      // The error of an earlier write is repeated by every later call.
-      lastInline.catch(() => undefined);
-    },
+    settle: () => zeros.settle(signal),
+    inline: (bytes, offset) => pool.submitNow(inlineJob(bytes, offset), (result) => outlet.jobDone(result)),
     jobDone: ({ zeroRanges }) => {
       // On resuming, the ranges of finished jobs are read back from the target and checked. So with checkpoints, a
       // job's zero ranges must be written before the next checkpoint (`isDue`), instead of at the end.

@@ -1,7 +1,7 @@
 /**
  * Compares two disks piece by piece.
  */
-import type { DiskPiece } from "../targets/target-reader.ts";
+import type { DiskPiece } from "../io/range-reader.ts";
 import { isZero } from "../../formats/helpers/bytes.ts";
 
 /** The offset of the first differing byte. The shorter disk is padded with zeros. @param end where to stop */

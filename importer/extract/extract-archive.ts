@@ -22,13 +22,14 @@ import type { Kernel } from "../system/kernel.ts";
 import { StreamWindow } from "../io/stream-window.ts";
 import { refusalOf } from "../targets/file/refused-attributes.ts";
 import { Thread } from "../system/threads/thread.ts";
-import { WRITE_BEHIND_WINDOW } from "../targets/write-behind.ts";
+import { WRITE_BEHIND_WINDOW } from "../targets/writer/write-behind.ts";
 import { bytesOf, namesOf } from "./entry-path.ts";
 import { FileWriter } from "./file-writer.ts";
 import { openFilesystemSync, type FilesystemSync } from "./filesystem-sync.ts";
 import { FolderWalk, visitFolder } from "./folder-walk.ts";
 import type { HeldFolder } from "./held-folder.ts";
-import { MemberStorage } from "./member-calls.ts";
+import { Hosted } from "../system/threads/hosted.ts";
+import { MemberCalls } from "./member-calls.ts";
 import { isOwnName } from "./own-names.ts";
 import { BufferedStream } from "./buffered-stream.ts";
 
@@ -78,7 +79,7 @@ class Unpacker {
   readonly #options: UnpackOptions;
   readonly #filesystem: FilesystemSync | undefined;
   readonly #walk: FolderWalk;
-  readonly #storage: MemberStorage;
+  readonly #storage: Hosted<MemberCalls>;
   readonly #writer: FileWriter;
   readonly #warnings: Warning[] = [];
   #entries = 0;
@@ -94,7 +95,7 @@ class Unpacker {
     this.#window = window;
     this.#options = options;
     this.#walk = new FolderWalk({ root: options.folder, syncs: filesystem === undefined });
-    this.#storage = new MemberStorage(options.thread ?? new Thread());
+    this.#storage = new Hosted(options.thread ?? new Thread(), "members", undefined, () => new MemberCalls());
     this.#writer = new FileWriter(window, this.#storage, options.kernel !== undefined);
   }
 
@@ -193,13 +194,13 @@ class Unpacker {
   /** Syncs periodically, or thousands of small files would fill the page cache. */
   async #settle(fd: number, written: number): Promise<void> {
     if (this.#filesystem === undefined) {
-      await this.#storage.syncFile(fd);
+      await this.#storage.call("syncFile", fd);
       return;
     }
     if (written < WRITE_BEHIND_WINDOW) this.#dirty += written;
     if (this.#dirty < WRITE_BEHIND_WINDOW) return;
     this.#dirty = 0;
-    await this.#storage.syncFilesystem(this.#filesystem.fd);
+    await this.#storage.call("syncFilesystem", this.#filesystem.fd);
   }
 
   #makeSymbolicLink(entry: TarEntry): void {
@@ -263,7 +264,7 @@ class Unpacker {
     try {
       this.#walk.leaveAll();
       for (const name of this.#walk.keptFolders) this.#warn(keptFolderWarning(name).message);
-      if (this.#filesystem !== undefined) await this.#storage.syncFilesystem(this.#filesystem.fd);
+      if (this.#filesystem !== undefined) await this.#storage.call("syncFilesystem", this.#filesystem.fd);
     } catch (error) {
       throw toTargetError(error, "finish", folder);
     }

@@ -6,21 +6,21 @@ import { MIB } from "../../formats/helpers/bytes.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import { truncated } from "../unwrap/member-content.ts";
 import type { StreamWindow } from "../io/stream-window.ts";
-import { WRITE_BEHIND_WINDOW, writeBehindSpec } from "../targets/write-behind.ts";
-import { MemberCalls, type MemberStorage } from "./member-calls.ts";
+import type { Hosted } from "../system/threads/hosted.ts";
+import { MemberCalls } from "./member-calls.ts";
 
 const PIECE_LENGTH = MIB;
 
 export class FileWriter {
   /** The total over all files. */
   bytesWritten = 0;
-  readonly #storage: MemberStorage;
+  readonly #storage: Hosted<MemberCalls>;
   readonly #inline = new MemberCalls();
   readonly #window: StreamWindow;
   readonly #kernelCalls: boolean;
   readonly #piece = new Uint8Array(PIECE_LENGTH);
 
-  constructor(window: StreamWindow, storage: MemberStorage, kernelCalls: boolean) {
+  constructor(window: StreamWindow, storage: Hosted<MemberCalls>, kernelCalls: boolean) {
     this.#storage = storage;
     this.#window = window;
     this.#kernelCalls = kernelCalls;
@@ -35,20 +35,21 @@ export class FileWriter {
     const { size, extents } = member;
     this.#storage.thread.expect(size);
     // A small file is written where it is created, since handing it over would take longer than the write.
-    const file = size < PIECE_LENGTH ? this.#inline : this.#storage;
+    const inline = size < PIECE_LENGTH ? this.#inline : undefined;
     try {
-      await file.beginFile(fd, size, size >= WRITE_BEHIND_WINDOW ? writeBehindSpec(fd, this.#kernelCalls) : undefined);
+      if (inline === undefined) await this.#storage.call("beginFile", fd, size, this.#kernelCalls);
+      else inline.beginFile(fd, size, this.#kernelCalls);
       for (const { offset, length, hostOffset } of extents) {
         await this.#window.skipTo(hostOffset);
         for (let at = 0; at < length;) {
           const bytes = await this.#read(Math.min(PIECE_LENGTH, length - at));
           if (bytes.length === 0) throw truncated(member);
           throwIfInterrupted(signal);
-          await file.write(bytes, offset + at);
+          await (inline ?? this.#storage).write(bytes, offset + at);
           at += bytes.length;
         }
       }
-      const count = await file.endFile();
+      const count = inline?.endFile() ?? (await this.#storage.call("endFile"));
       this.bytesWritten += count;
       return count;
     } catch (error) {

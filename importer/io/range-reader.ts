@@ -20,6 +20,11 @@ export interface ReadPiece extends Span {
   readonly bytes: Uint8Array;
 }
 
+/** A piece of a disk, all zeros if `bytes` is undefined. The bytes are valid until the next piece is requested. */
+export interface DiskPiece extends Span {
+  readonly bytes: Uint8Array | undefined;
+}
+
 export class RangeReader {
   readonly #file: ReadableFile;
   readonly #reads: typeof CACHED;

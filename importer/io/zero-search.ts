@@ -10,7 +10,8 @@ import { isZero } from "../../formats/helpers/bytes.ts";
  */
 export const ZERO_GRAIN = 4096;
 
-const STRIDE = 64 * 1024;
+export const MAX_ZERO_GRAIN = 64 * 1024;
+const STRIDE = MAX_ZERO_GRAIN;
 
 /**
  * Splits data into runs that are zero and runs that are not, in grains aligned to the disk.
@@ -18,7 +19,7 @@ const STRIDE = 64 * 1024;
  * @param bytes  data for the disk at `offset`
  * @param offset virtual offset of its first byte; grains start at multiples of their length on the disk
  * @param emit   called for each run, ascending, with positions in `bytes`
- * @param grain  a power of two, up to 64 KiB
+ * @param grain  a power of two, up to MAX_ZERO_GRAIN
  */
 export function splitZeros(
   bytes: Uint8Array,

@@ -2,14 +2,15 @@
  * Hashes a whole disk, for `--digest` or for an OVA's manifest.
  */
 import { createHash, type Hash } from "node:crypto";
-import type { DiskPiece } from "../targets/target-reader.ts";
+import type { DiskPiece } from "../io/range-reader.ts";
 import { digestDiffers } from "../../formats/archives/ova-package.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { interruptible } from "../system/event-loop-yielder.ts";
-import { readPieces } from "../engine/disk-reader.ts";
+import { readPieces } from "../io/disk-reader.ts";
 import { piecesOf } from "../targets/range-set.ts";
 import type { LateManifest } from "../unwrap/manifest-check.ts";
-import { readBack, withProgress } from "./read-back.ts";
+import { readBack } from "../targets/target-reader.ts";
+import { withProgress } from "./read-back.ts";
 import type { Context, ImageFile } from "./state.ts";
 
 const zeros = Buffer.alloc(1024 * 1024);
@@ -22,7 +23,7 @@ export async function digestTarget(context: Context, size: number, source: Image
   const pieces =
     !context.target.keepsData && source !== undefined
       ? readPieces(source.image, source.file, context.options.decoders)
-      : readBack(context, size);
+      : readBack(context.target, size);
   return (await hashPieces(context, "sha256", pieces, size)).digest("hex");
 }
 
@@ -43,7 +44,7 @@ export class RunningDigest {
   #reached = 0;
 
   constructor(context: Context, size: number) {
-    this.#pieces = interruptible(withShortHoles(readBack(context, size), size), context.signal);
+    this.#pieces = interruptible(withShortHoles(readBack(context.target, size), size), context.signal);
   }
 
   /** @throws TargetError, Interrupted */
@@ -65,7 +66,7 @@ export class RunningDigest {
 
 /** @throws FormatError FORMAT_CORRUPT if the written disk is not the one that the manifest lists */
 export async function checkLateManifest(context: Context, { name, digest, length, tail }: LateManifest): Promise<void> {
-  const hash = await hashPieces(context, digest.algorithm, readBack(context, length), length);
+  const hash = await hashPieces(context, digest.algorithm, readBack(context.target, length), length);
   if (hash.update(tail).digest("hex") !== digest.hex) throw digestDiffers(name, digest.algorithm);
 }
 

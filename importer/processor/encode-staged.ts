@@ -4,15 +4,12 @@
 import { namedRaw } from "../../formats/raw.ts";
 import { copyDisk } from "../engine/copy-disk.ts";
 import { diskOutlet } from "../engine/disk-outlet.ts";
-import { writeLimit } from "../engine/jobs/write-limit.ts";
-import { OrderedOutput } from "../engine/ordered/ordered-output.ts";
-import { JobPool } from "../engine/threads/job-pool.ts";
-import { planThreads } from "../engine/threads/plan-threads.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
-import type { Piece } from "../targets/target.ts";
+import type { Put } from "../targets/writer/writer-handle.ts";
 import { RunningDigest } from "./digest.ts";
+import { startPool } from "./start-pool.ts";
 import type { Context, Writing } from "./state.ts";
 
 /**
@@ -20,9 +17,7 @@ import type { Context, Writing } from "./state.ts";
  * @returns the disk's digest, if it was asked for
  */
 export async function encodeStaged(context: Context, first: Writing, file: RandomAccess): Promise<string | undefined> {
-  const { target, options, activities, meter } = context;
-  const [{ ordered }, { signal }, { threads, decoders, limitWriteRate }] = [target, first, options];
-  if (ordered === undefined) throw new Error("a staged target needs its data in order");
+  const [{ target, options, meter }, { signal }] = [context, first];
   // Its threads would double the memory.
   await first.outlet.pool.close();
   const image = await driveParser(namedRaw.open(file.size), file);
@@ -34,20 +29,12 @@ export async function encodeStaged(context: Context, first: Writing, file: Rando
     meter.countChecked(offset - reached);
     reached = offset;
   };
-  const write = async (piece: Piece): Promise<void> => {
-    await reach(piece.offset);
-    await ordered.write(piece);
+  let reaching = Promise.resolve();
+  const put: Put = (pieces) => {
+    reaching = reaching.then(() => reach(pieces.at(-1)?.offset ?? reached));
+    return reaching.then(() => target.writer.put(pieces));
   };
-  const limit = limitWriteRate === undefined ? undefined : writeLimit(limitWriteRate);
-  const output = ordered.blocks === undefined ? "buffered" : "compressed";
-  const pool = activities.use(
-    new JobPool(
-      { read: file.spec, writer: undefined, startsZeroed: true, limit, decoders },
-      planThreads({ threads, source: "local", fileSize: file.size, output, isOrdered: true }),
-      target.thread,
-      new OrderedOutput({ ...ordered, write }, true, decoders),
-    ),
-  );
+  const pool = startPool(context, { file, isAscending: true, skipsZeros: true, signal }, put);
   meter.isEncoding = true;
   // The target would clear these ranges again if it last got an overlay.
   const skip = (): void => undefined;
@@ -55,8 +42,6 @@ export async function encodeStaged(context: Context, first: Writing, file: Rando
   await pool.finish();
   await reach(file.size);
   meter.isEncoding = false;
-  // A job's time for writing includes that for compressing.
-  const { compressMs } = pool.totals();
-  for (const counter of ["compressMs", "writeMs"] as const) first.outlet.pool.counters.add(counter, compressMs);
+  first.outlet.pool.counters.compressMs += pool.counters.compressMs;
   return digest?.finish();
 }

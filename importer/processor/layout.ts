@@ -8,7 +8,7 @@ import { MIB } from "../../formats/helpers/bytes.ts";
 import { VOLUME_PROBE_LENGTH } from "../../formats/identify/known-volume.ts";
 import { hasShortFooter, layoutWarnings, type Evidence } from "../../formats/identify/whole-disk.ts";
 import { readContents } from "../../formats/partitions/volumes.ts";
-import { DiskReader } from "../engine/disk-reader.ts";
+import { DiskReader } from "../io/disk-reader.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { LineFeeds, StreamSurvey } from "../io/stream-survey.ts";

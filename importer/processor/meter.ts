@@ -5,7 +5,7 @@
 import { performance } from "node:perf_hooks";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";
-import { sumTotals } from "../engine/threads/counters.ts";
+import { newCounters } from "../engine/jobs/counters.ts";
 import type { JobPool } from "../engine/threads/job-pool.ts";
 import { CountedStream } from "../io/counted-stream.ts";
 import type { Phase, Progress } from "../phases.ts";
@@ -118,7 +118,7 @@ export class Meter {
   /** The progress of copying, zeroing and checking. */
   progress(phase: Phase): Progress {
     const copying = this.copyProgress(phase);
-    const dataBytes = (this.#pool?.totals().bytesWritten ?? 0) + (this.#disk?.outlet.ledger?.skippedBytes ?? 0);
+    const dataBytes = (this.#pool?.counters.bytesWritten ?? 0) + (this.#disk?.outlet.ledger?.skippedBytes ?? 0);
     // A stream of unknown length has ended by the time that its holes are zeroed.
     const total = copying.total ?? (phase === "Resize" || phase === "Complete" ? copying.done : undefined);
     const { waitingFor } = this;
@@ -141,7 +141,7 @@ export class Meter {
       return { phase, ...(this.#source.dataProgress?.() ?? { done: this.streamedBytes ?? 0, total }) };
     }
     const disk = this.#disk;
-    const { bytesWritten, bytesZeroed } = disk.outlet.pool.totals();
+    const { bytesWritten, bytesZeroed } = disk.outlet.pool.counters;
     const done = bytesWritten + bytesZeroed + (disk.outlet.ledger?.skippedBytes ?? 0);
     // The estimated total may grow, but it is capped so that the percentage done never falls.
     const estimate = Math.min(disk.expected, disk.share > 0 ? Math.floor(done / disk.share) : Infinity);
@@ -162,7 +162,7 @@ export class Meter {
   /** Read it while the run's threads are alive, because the kernel forgets the times of a thread that has ended. */
   usage(): Usage {
     const { idleMs, ...clock } = this.#clock();
-    const totals = this.#pool?.totals() ?? sumTotals([]);
+    const totals = this.#pool?.counters ?? newCounters();
     const threads = this.#pool?.threads ?? 1;
     const { zero: zeroMs, flush: flushMs } = this.#targetMs;
     // A thread counts a write only once it returns, and no job counts the waits for temporary files and checkpoints.
@@ -174,8 +174,7 @@ export class Meter {
     const streamReadMs = isLocal ? this.sourceWaitMs : 0;
     // A read also stays pending while this thread decrypts, decodes or writes, which is no fault of the source.
     const sourceWaitMs = isLocal ? 0 : Math.min(this.sourceWaitMs, Math.max(0, idleMs - pausesMs));
-    const { readMs, decodeMs, zeroSearchMs, compressMs } = totals;
-    const writeMs = Math.max(0, totals.writeMs - compressMs);
+    const { readMs, decodeMs, zeroSearchMs, compressMs, writeMs } = totals;
     return {
       bytesRead: this.streamedBytes ?? totals.bytesRead,
       bytesWritten: totals.bytesWritten,
@@ -196,7 +195,7 @@ export class Meter {
         unwrapMs,
         // What the jobs of a remote source read is a temporary file.
         sourceMs: isLocal ? streamReadMs + readMs / threads : sourceWaitMs,
-        targetMs: Math.max(pausesMs, writeMs / threads + zeroMs + flushMs + pauseMs),
+        targetMs: Math.max(pausesMs, writeMs + zeroMs + flushMs + pauseMs),
         flushMs,
       },
     };

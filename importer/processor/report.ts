@@ -4,7 +4,7 @@
 import type { Firmware } from "../../formats/partitions/firmware.ts";
 import type { SourceVersion } from "../contract/source-version.ts";
 import { sourceVersionOf } from "../sources/source-version.ts";
-import type { Totals } from "../engine/threads/counters.ts";
+import type { Counters } from "../engine/jobs/counters.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Context } from "./state.ts";
 import type { Usage } from "./usage.ts";
@@ -34,7 +34,7 @@ export interface Report {
   readonly resumes: number;
   readonly phases: readonly PhaseRecord[];
   /** Byte counts and time per stage, summed over threads. */
-  readonly totals: Totals;
+  readonly totals: Counters;
   readonly usage: Usage;
   readonly digest: string | undefined;
 }

@@ -8,9 +8,9 @@ import type { Target } from "../targets/target.ts";
 import { SECTOR } from "../../formats/helpers/bytes.ts";
 
 /** The sector size that the output's file states. Called once the disk is written. */
-export function statedSectorSize(target: Target, virtualSize: number): number {
+export async function statedSectorSize(target: Target, virtualSize: number): Promise<number> {
   const [usual = SECTOR, ...others] = target.format?.sectorSizes ?? [];
-  const found = others.length > 0 ? tableOn(target, virtualSize)?.sectorSize : undefined;
+  const found = others.length > 0 ? (await tableOn(target, virtualSize))?.sectorSize : undefined;
   return others.find((one) => one === found) ?? usual;
 }
 
@@ -19,10 +19,10 @@ export function statedSectorSize(target: Target, virtualSize: number): number {
  * configuration decides, and for a table of 512-byte sectors, which a VM gets by default on any storage. Called once the disk is written.
  * @param head the disk's first bytes, if the target cannot be read back
  */
-export function sectorSizeWarnings(target: Target, virtualSize: number, head?: Uint8Array): Warning[] {
+export async function sectorSizeWarnings(target: Target, virtualSize: number, head?: Uint8Array): Promise<Warning[]> {
   const { format, guestSectorSize } = target;
   const possible = guestSectorSize === undefined ? format?.sectorSizes : [guestSectorSize];
-  const table = tableOn(target, virtualSize, possible && head);
+  const table = await tableOn(target, virtualSize, possible && head);
   if (table === undefined || (possible ?? [SECTOR]).includes(table.sectorSize)) return [];
   const { scheme, sectorSize } = table;
   const claim = scheme === "gpt" ? "GPT is" : "MBR appears to be";
@@ -37,13 +37,13 @@ export function sectorSizeWarnings(target: Target, virtualSize: number, head?: U
   return [{ code: "SECTOR_SIZE_DIFFERS", message, ...(isNote && { severity: "note" }) }];
 }
 
-function tableOn(
+async function tableOn(
   target: Target,
   virtualSize: number,
   kept?: Uint8Array,
-): { scheme: string; sectorSize: number } | undefined {
+): Promise<{ scheme: string; sectorSize: number } | undefined> {
   const head = new Uint8Array(Math.min(HEAD_LENGTH, virtualSize));
-  if (target.keepsData) target.readAt(head, 0);
+  if (target.keepsData) await target.readAt(head, 0);
   else head.set(kept?.subarray(0, head.length) ?? []);
   const table = readPartitionTable(head);
   const sectorSize = table && likelySectorSize(table, virtualSize);

@@ -1,5 +1,5 @@
 /**
- * Prepares the target and starts the threads that write to it, once the image is known and before anything is written.
+ * Prepares the target and starts the jobs that fill it, once the image is known and before anything is written.
  */
 import { alignDown, MIB } from "../../formats/helpers/bytes.ts";
 import { TAIL_LENGTH } from "../../formats/disk-format.ts";
@@ -7,17 +7,14 @@ import { VOLUME_PROBE_LENGTH } from "../../formats/identify/known-volume.ts";
 import { checkFits, diskOutlet } from "../engine/disk-outlet.ts";
 import { DiskSums } from "../engine/disk-sums.ts";
 import { JobLedger } from "../engine/jobs/job-ledger.ts";
-import { writeLimit } from "../engine/jobs/write-limit.ts";
-import { OrderedOutput } from "../engine/ordered/ordered-output.ts";
-import { JobPool } from "../engine/threads/job-pool.ts";
-import { planThreads } from "../engine/threads/plan-threads.ts";
 import { confirmUnchanged } from "../sources/changes/changes.ts";
 import { stampOf } from "../sources/source-facts.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
-import type { WritePlan } from "../targets/target.ts";
+import { isBare, type WritePlan } from "../targets/target.ts";
 import { checkFirst } from "./check-first.ts";
 import { mostSpace } from "./most-space.ts";
 import { resumeKey } from "../resume/resume-key.ts";
+import { startPool } from "./start-pool.ts";
 import type { Context, Input, Writing, StateOf } from "./state.ts";
 import { changeCheck } from "./steps/complete.ts";
 import { canReadBack } from "./same-disk.ts";
@@ -45,16 +42,9 @@ export async function startWriting(context: Context, state: StateOf<"stream" | "
   const needsSums = options.verify ? state.input.secondReading === undefined : options.strict && !canReadBack(context);
   const sums = role.sums ?? (needsSums ? new DiskSums() : undefined);
   const ledger =
-    store &&
-    new JobLedger({
-      store,
-      restored,
-      target,
-      virtualSize: virtualSize ?? 0,
-      sums,
-      signal,
-      fail: context.fail,
-    });
+    store === undefined || !isBare(target)
+      ? undefined
+      : new JobLedger({ store, restored, target, virtualSize: virtualSize ?? 0, sums, signal, fail: context.fail });
   if (finalSize === undefined) target.reach?.(leastSize);
   await meter.timeTarget("zero", () => target.zeros.expect(finalSize ?? leastSize, signal));
   // A scan does not report holes, so treat the whole disk as a hole until its data is reported. Raw streams have
@@ -64,9 +54,11 @@ export async function startWriting(context: Context, state: StateOf<"stream" | "
   const head = target.keepsData ? undefined : new Uint8Array(new SharedArrayBuffer(VOLUME_PROBE_LENGTH));
   const needsUuid = target.format?.hasUuid === true && !isOverlay && role.followedBy !== "overlay";
   const contentSums = sums ?? (needsUuid ? new DiskSums() : undefined);
-  const pool = meter.countJobs(startPool(context, state, contentSums, head));
-  const outlet = { ...diskOutlet(target, activities.use(pool), signal, contentSums), ledger };
-  // Stop reading and zeroing first, since the pool may have to wait for a write.
+  const file = state.outcome === "random-access" ? state.file : undefined;
+  const jobs = { file, isAscending: isAscending(context, state), sums: contentSums?.shared, head, signal };
+  const pool = meter.countJobs(startPool(context, { ...jobs, skipsZeros: target.zeros.startsZeroed }));
+  const outlet = { ...diskOutlet(target, pool, signal), ledger };
+  // Stop reading and zeroing first, since the pool may have to wait for the target's thread.
   activities.use({ close: () => stop.abort() });
   return { signal, outlet: isOverlay ? { ...outlet, hole: () => undefined } : outlet, sums, contentSums, head };
 }
@@ -102,41 +94,6 @@ async function beginTarget(
   await meter.timeTarget("zero", () => target.begin(size, plan));
 }
 
-function startPool(
-  context: Context,
-  state: StateOf<"stream" | "random-access">,
-  sums: DiskSums | undefined,
-  head: Uint8Array | undefined,
-): JobPool {
-  const { target, options } = context;
-  const file = state.outcome === "random-access" ? state.file : undefined;
-  const local = file?.spec.remote === undefined ? file : undefined;
-  const { ordered } = target;
-  const spec = {
-    read: local?.spec,
-    writer: ordered === undefined ? target.writer : undefined,
-    startsZeroed: target.zeros.startsZeroed,
-    reflink: options.reflink === true,
-    sums: sums?.shared,
-    head,
-    limit: options.limitWriteRate === undefined ? undefined : writeLimit(options.limitWriteRate),
-    decoders: options.decoders,
-  };
-  const { image, unwrapped } = state.input;
-  const stream = image.virtualSize === undefined ? "raw stream" : "stream";
-  const writes = target.writer?.direct === true ? "direct" : "buffered";
-  const plan = planThreads({
-    threads: options.threads,
-    source: file === undefined ? stream : local === undefined ? "download" : "local",
-    fileSize: file?.size,
-    hasSlowWrapper: unwrapped.isSlow,
-    output: ordered?.blocks === undefined ? writes : "compressed",
-    isOrdered: (ordered ?? target.writer?.map) !== undefined,
-  });
-  const output = ordered && new OrderedOutput(ordered, isAscending(context, state), options.decoders);
-  return new JobPool(spec, plan, target.thread, output);
-}
-
 /** Whether all of the disk's data will come in disk order. */
 function isAscending({ options, role }: Context, state: StateOf<"stream" | "random-access">): boolean {
   if (role.overlay !== undefined || role.followedBy === "overlay") return false;
@@ -146,10 +103,10 @@ function isAscending({ options, role }: Context, state: StateOf<"stream" | "rand
 
 /** Fails before the first write if the size that a raw stream or its wrapper states cannot fit on the target. */
 function checkStatedSize({ source, target, options }: Context, { unwrapped }: Input): void {
-  const isBare = unwrapped.wrappers.length === 0;
-  const stated = isBare ? source.size : unwrapped.statedSize;
+  const hasNoWrapper = unwrapped.wrappers.length === 0;
+  const stated = hasNoWrapper ? source.size : unwrapped.statedSize;
   const check = (size: number): void => {
-    if (stated !== undefined) options.checkRoom?.(size, isBare ? "exactly" : "at least");
+    if (stated !== undefined) options.checkRoom?.(size, hasNoWrapper ? "exactly" : "at least");
     checkFits(target, size, stated);
     if (target.capacity !== undefined) checkFits(target, options.finalSize(size));
   };

@@ -4,11 +4,12 @@
  */
 import { hex } from "../../formats/helpers/bytes.ts";
 import { TargetError } from "../errors.ts";
-import { readPieces } from "../engine/disk-reader.ts";
+import { readPieces } from "../io/disk-reader.ts";
 import { SUMS_PERIOD, type DiskSums } from "../engine/disk-sums.ts";
 import { firstDifference } from "../engine/first-difference.ts";
 import { interruptible } from "../system/event-loop-yielder.ts";
-import { readBack, withProgress } from "./read-back.ts";
+import { readBack } from "../targets/target-reader.ts";
+import { withProgress } from "./read-back.ts";
 import type { Context, ImageFile, StateOf } from "./state.ts";
 
 /** Called after the flush. @throws TargetError TARGET_IO at the first difference */
@@ -26,7 +27,7 @@ export function verifiedSize({ writing, virtualSize, finalSize }: StateOf<"resiz
 }
 
 export async function addTarget(context: Context, sums: DiskSums, size: number): Promise<void> {
-  for await (const { bytes, offset } of withProgress(context, readBack(context, size))) {
+  for await (const { bytes, offset } of withProgress(context, readBack(context.target, size))) {
     if (bytes !== undefined) sums.add(bytes, offset);
   }
 }
@@ -44,7 +45,7 @@ async function compareWithSums(context: Context, sums: DiskSums, size: number): 
 
 async function compareWithImage(context: Context, { image, file }: ImageFile, size: number): Promise<void> {
   await using expected = interruptible(readPieces(image, file, context.options.decoders), context.signal);
-  await using stored = withProgress(context, readBack(context, size));
+  await using stored = withProgress(context, readBack(context.target, size));
   const offset = await firstDifference(expected, stored);
   if (offset === undefined) return;
   const message = `verification failed: ${context.target.name} differs from the source at offset ${hex(offset)}`;

@@ -6,7 +6,7 @@ import { advise } from "../../formats/remedy.ts";
 import { acceptedCodes, isNote } from "../../formats/warning-codes.ts";
 import { SourceError } from "../errors.ts";
 import { howToAccept, OPTION } from "../options.ts";
-import type { Totals } from "../engine/threads/counters.ts";
+import type { Counters } from "../engine/jobs/counters.ts";
 import { unrecognisedNotes } from "../unwrap/detect-image.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
@@ -14,7 +14,7 @@ import { isEndUnconfirmed, mayEndEarly } from "../sources/source-facts.ts";
 import type { Source } from "../sources/source.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 
-export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesShared }: Totals): Warning[] {
+export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesShared }: Counters): Warning[] {
   if (reflink !== true || bytesShared > 0 || bytesWritten === 0) return [];
   const advice = advise`: ${OPTION.reflink} needs an uncompressed image with aligned data, on the same XFS or Btrfs filesystem as the target, and nocow on both files or neither`;
   return [{ code: "TARGET_NOTE", message: "no blocks were shared", advice }];

@@ -82,9 +82,10 @@ export class SavedProgress {
   }
 
   /** Called before the disk gets this size. Preallocation then takes the space at once. */
-  async beforeGrowing({ kind, writer, thread }: Target, size: number): Promise<void> {
-    if (this.#options.preallocates !== true || kind !== "file" || writer === undefined) return;
-    const needed = Math.max(0, size - fs.fstatSync(writer.fd).blocks * 512);
+  async beforeGrowing({ writer, thread }: Target, size: number): Promise<void> {
+    const { storage } = writer.spec;
+    if (this.#options.preallocates !== true || storage.kind !== "file") return;
+    const needed = Math.max(0, size - fs.fstatSync(storage.fd).blocks * 512);
     // An abort must wait for this, because writes follow it.
     if (this.copy !== undefined) await thread.pendingWrites.track(this.copy.makeRoom(needed));
   }

@@ -21,13 +21,13 @@ export function isSameStorage(sourcePath: string, targetPath: string): boolean {
   return target.liesOn.has(source.identity) || source.liesOn.has(target.identity);
 }
 
-interface Storage {
+interface Backing {
   readonly identity: string;
   /** The identities of this storage and of everything below it. */
   readonly liesOn: ReadonlySet<string>;
 }
 
-function storageOf(stat: fs.BigIntStats | undefined): Storage | undefined {
+function storageOf(stat: fs.BigIntStats | undefined): Backing | undefined {
   if (stat === undefined) return undefined;
   const liesOn = new Set<string>();
   if (stat.isBlockDevice()) {

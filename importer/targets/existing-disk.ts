@@ -13,11 +13,10 @@ import { Thread } from "../system/threads/thread.ts";
 import { Warnings } from "../warnings.ts";
 import { CommandPace } from "./command-pace.ts";
 import { DeviceReader } from "./device/read-back.ts";
-import { writerSpec, type WriterSpec } from "./positioned-writer.ts";
 import type { Range } from "./range-set.ts";
-import { Storage } from "./storage-calls.ts";
 import { lockTarget } from "./target-locks.ts";
 import type { Owned, Target } from "./target.ts";
+import { WriterHandle } from "./writer/writer-handle.ts";
 import { ZeroRanges, type ZeroStep } from "./zero-ranges.ts";
 
 const { O_DIRECT, O_EXCL, O_NOFOLLOW, O_RDWR } = fs.constants;
@@ -65,15 +64,15 @@ class ExistingDisk implements Owned<Target> {
   readonly capacity: number;
   readonly keepsData = true;
   readonly guestSectorSize: number | undefined;
-  readonly writer: WriterSpec;
+  readonly writer: WriterHandle;
   readonly warnings: Warnings;
   readonly thread = new Thread();
   readonly zeros = new ZeroRanges({
     startsZeroed: () => false,
     clear: (ranges) => this.#clear(ranges),
-    drain: () => this.#storage.drain(),
+    drain: () => this.writer.call("drain"),
   });
-  readonly #storage: Storage;
+  readonly #fd: number;
   readonly #reader: DeviceReader;
   readonly #pace = new CommandPace();
   #open = true;
@@ -88,8 +87,8 @@ class ExistingDisk implements Owned<Target> {
     this.capacity = geometry?.size ?? stat.size;
     this.warnings = warnings;
     const sectorSize = geometry === undefined && direct ? PAGE : this.sectorSize;
-    this.writer = writerSpec({ fd, name, sectorSize, capacity: this.capacity, direct, heldHead: undefined }, kernel);
-    this.#storage = new Storage(this.thread, this.writer, kernel, preallocate);
+    const place = { fd: (this.#fd = fd), name, sectorSize, direct, capacity: this.capacity, preallocate };
+    this.writer = new WriterHandle(this.thread, { ...place, kind: "file", kernelCalls: kernel !== undefined }, kernel);
     this.#reader = new DeviceReader(name, { fd, direct });
   }
 
@@ -97,33 +96,24 @@ class ExistingDisk implements Owned<Target> {
     throw new Error("an existing disk takes only a delta");
   }
 
-  writeAt(bytes: Uint8Array, offset: number): Promise<void> {
-    return this.#storage.write(bytes, offset);
-  }
-
   readAt(into: Uint8Array, offset: number): number {
     return this.#reader.readAt(into, offset);
   }
 
-  nextData(offset: number): number {
-    return offset;
-  }
-
   async resize(size: number): Promise<void> {
-    await this.#storage.drain();
+    await this.writer.call("drain");
     if (size > this.capacity) throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit on ${this.name}`);
   }
 
   async flush(): Promise<void> {
-    await this.#storage.flush();
-    await this.#storage.closeQueue();
+    await this.writer.call("flush");
   }
 
   commit(): void {
     this.#open = false;
-    void this.#storage.close();
+    void this.writer.close();
     // NFS and FUSE may report a lost write only at a close.
-    targetCall("close", this.name, () => fs.closeSync(this.writer.fd));
+    targetCall("close", this.name, () => fs.closeSync(this.#fd));
   }
 
   abort(): void {
@@ -139,11 +129,11 @@ class ExistingDisk implements Owned<Target> {
   async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep, void> {
     for (const range of ranges) {
       let [reached] = range;
-      for await (const [start, end] of this.#pace.run(range, (piece) => this.#storage.zeroByCommand(piece))) {
+      for await (const [start, end] of this.#pace.run(range, (piece) => this.writer.call("zero", piece, true))) {
         reached = end;
         yield ["cleared", end - start];
       }
-      yield* this.#storage.writeZeros([reached, range[1]]);
+      yield* this.writer.writeZeros([reached, range[1]]);
     }
   }
 }

@@ -4,37 +4,38 @@
 import { UsageError } from "../errors.ts";
 import { Thread } from "../system/threads/thread.ts";
 import { Warnings } from "../warnings.ts";
-import type { Owned, Target } from "./target.ts";
+import type { BareTarget, Owned } from "./target.ts";
+import type { DiskWriter } from "./writer/disk-writer.ts";
+import { WriterHandle } from "./writer/writer-handle.ts";
 import { ZeroRanges } from "./zero-ranges.ts";
 
 export const NULL_TARGET = "null:";
 
-export function openNullTarget(): Owned<Target> {
+const DISCARD: DiskWriter = { write: nothing, drain: nothing, resize: nothing, flush: nothing };
+
+/** @param local gets the data, which cannot be read back */
+export function openNullTarget(local = DISCARD): Owned<BareTarget> {
+  const thread = new Thread();
+  const writer = new WriterHandle(thread, { kind: "local", writer: local });
   return {
     kind: "null",
     name: NULL_TARGET,
     sectorSize: 1,
     capacity: undefined,
     keepsData: false,
-    writer: undefined,
     warnings: new Warnings(),
-    thread: new Thread(),
-    begin: done,
-    writeAt: done,
+    thread,
+    writer,
+    zeros: new ZeroRanges({ startsZeroed: () => true, clear: () => [], drain: () => writer.call("drain") }),
+    begin: () => Promise.resolve(),
     readAt() {
       throw new UsageError(`${NULL_TARGET} discards its data and cannot be read back`);
     },
-    nextData: (offset) => offset,
-    zeros: new ZeroRanges({ startsZeroed: () => true, clear: () => [], drain: done }),
-    resize: done,
-    flush: done,
+    resize: async (size) => void (await writer.call("resize", size)),
+    flush: async () => void (await writer.call("flush")),
     commit: nothing,
     abort: nothing,
   };
-}
-
-function done(): Promise<void> {
-  return Promise.resolve();
 }
 
 function nothing(): void {

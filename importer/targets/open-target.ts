@@ -14,22 +14,22 @@ import { refuseMissingDevice } from "./file/file-path-checks.ts";
 import { openFileTarget } from "./file/open-file.ts";
 import { isPlaceholder, targetExists } from "./file/publisher.ts";
 import type { RecordOptions } from "./file/record.ts";
-import type { LayoutOptions } from "./formatted.ts";
+import type { LayoutOptions } from "./output/formatted-target.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
 import { openBlockDevice } from "./device/open-device.ts";
 import { refuseUsedDevice } from "./device/used-device.ts";
 import { modeOfNewFiles, withinSourceMode } from "./file/file-access.ts";
-import { inFormat } from "./output/open-layout.ts";
+import { inFormat } from "./output/in-format.ts";
 import { chooseOutput, type OutputRequest } from "./output/output.ts";
 import { STDOUT_TARGET, type Pipe } from "./pipe.ts";
-import type { BaseTarget, Owned, Preallocation, Target } from "./target.ts";
-import type { WriterSpec } from "./positioned-writer.ts";
+import type { BareTarget, BaseTarget, Owned, Preallocation, Target } from "./target.ts";
+import type { FileSpec } from "./writer/file-storage.ts";
 import { isBareDisk } from "../../formats/output/registry.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 
 /** Only a flat format can be combined with `preallocate`, and `resume` applies only to a bare disk. */
-export interface TargetOptions extends OutputRequest, FileAttributes, Pick<WriterSpec, "unflushedBytes"> {
+export interface TargetOptions extends OutputRequest, FileAttributes, Pick<FileSpec, "unflushedBytes"> {
   /** A `scratch` that is undefined stands for the target's directory. */
   readonly layout?: Omit<LayoutOptions, "scratch"> & { readonly scratch?: string | undefined };
   /** Replace a file that has data once the new one is complete, or overwrite a used device. Default: refuse. */
@@ -87,7 +87,7 @@ export function openTarget(place: string | Pipe, options: TargetOptions = {}): O
   return inFormat(openRaw(place, { ...options, resume: false }), output, { ...layout, scratch });
 }
 
-function openRaw(name: string, options: TargetOptions): Owned<Target> {
+function openRaw(name: string, options: TargetOptions): Owned<BareTarget> {
   if (name === STDOUT_TARGET) {
     // qemu-img would create a file of that name, which is never what the user intends.
     throw new UsageError("this command cannot write to standard output", {

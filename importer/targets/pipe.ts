@@ -7,8 +7,9 @@ import net from "node:net";
 import { finished, type Writable } from "node:stream";
 import { copyBytes, MIB } from "../../formats/helpers/bytes.ts";
 import { asError, errnoName, Interrupted, TargetError, toTargetError, UsageError } from "../errors.ts";
+import { beat } from "../system/threads/pending-writes.ts";
 import { openNullTarget } from "./null.ts";
-import type { Owned, Target } from "./target.ts";
+import type { BareTarget, Owned } from "./target.ts";
 
 export const STDOUT_TARGET = "-";
 
@@ -32,6 +33,7 @@ export class Pipe {
   #sent: Promise<Buffer | undefined> = Promise.resolve(undefined);
   #reject: ((error: Error) => void) | undefined;
   #failure: Error | undefined;
+  #heartbeat: Float64Array | undefined;
   #isComplete = false;
 
   constructor(stream: Writable | typeof STDOUT_TARGET) {
@@ -52,29 +54,26 @@ export class Pipe {
    * @param flushes whether to flush a file or a block device that standard output is redirected to
    * @throws UsageError
    */
-  open(flushes: boolean): Owned<Target> {
+  open(flushes: boolean): Owned<BareTarget> {
     if ("isTTY" in this.#stream && this.#stream.isTTY === true) {
       throw new UsageError("refusing to write a disk to a terminal", {
         remedy: "Redirect standard output, or specify a file.",
       });
     }
-    const storage = openNullTarget();
-    const { pendingWrites, writers } = storage.thread;
-    // A reader that has stalled must not delay the end. An attempt that has written nothing may be repeated.
-    writers.add({ requireDone: () => undefined, stop: () => this.#position > 0 && this.#fail(new Interrupted()) });
-    const wait = (write: Promise<unknown>): Promise<unknown> => pendingWrites.track(write);
-    return {
-      ...storage,
-      kind: "pipe",
-      name: STDOUT_TARGET,
-      isIrrevocable: true,
-      writeAt: async (bytes, offset) => {
-        await this.#append(offset - this.#position, undefined, wait);
-        await this.#append(bytes.length, bytes, wait);
+    const target = openNullTarget({
+      write: async (bytes, offset) => {
+        await this.#append(offset - this.#position);
+        await this.#append(bytes.length, bytes);
       },
-      resize: (size) => this.#append(size - this.#position, undefined, wait),
-      flush: async () => void (await wait(this.#end(flushes))),
-    };
+      drain: () => undefined,
+      resize: (size) => this.#append(size - this.#position),
+      flush: () => this.#end(flushes),
+    });
+    const { handles, pendingWrites } = target.thread;
+    this.#heartbeat = pendingWrites.heartbeat;
+    // A reader that has stalled must not delay the end. An attempt that has written nothing may be repeated.
+    handles.add({ requireDone: () => undefined, stop: () => this.#position > 0 && this.#fail(new Interrupted()) });
+    return { ...target, kind: "pipe", name: STDOUT_TARGET, isIrrevocable: true };
   }
 
   close(): void {
@@ -82,15 +81,11 @@ export class Pipe {
   }
 
   /** @param bytes undefined for zeros */
-  async #append(
-    length: number,
-    bytes: Uint8Array | undefined,
-    wait: (write: Promise<unknown>) => Promise<unknown>,
-  ): Promise<void> {
+  async #append(length: number, bytes?: Uint8Array): Promise<void> {
     if (length < 0) throw new Error("a pipe cannot go back");
     this.#position += length;
     for (let at = 0, count; at < length; at += count) {
-      if (this.#filled === BUFFER_LENGTH) await wait(this.#send());
+      if (this.#filled === BUFFER_LENGTH) await this.#send();
       count = Math.min(length - at, BUFFER_LENGTH - this.#filled);
       if (bytes === undefined) this.#buffer.fill(0, this.#filled, this.#filled + count);
       else copyBytes(this.#buffer, bytes.subarray(at, at + count), this.#filled);
@@ -101,6 +96,7 @@ export class Pipe {
   /** Starts to write the buffer once the previous write has ended. */
   async #send(): Promise<void> {
     const [buffer, length, previous] = [this.#buffer, this.#filled, await this.#sent];
+    beat(this.#heartbeat);
     this.#sent = this.#call((done) => this.#stream.write(buffer.subarray(0, length), done)).then(() => buffer);
     this.#sent.catch(() => undefined); // thrown by the next call
     // A caller's stream may keep a chunk after its callback, as a PassThrough does.

@@ -1,54 +1,54 @@
 /**
- * Reads a finished target back in order, and skips its holes.
+ * Reads a target back in order, and skips its holes.
  */
 import { asRead, zerosAtOnce, type ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { TargetError } from "../errors.ts";
+import type { DiskPiece } from "../io/range-reader.ts";
 import type { Target } from "./target.ts";
 
-/** A piece of the disk, all zeros if `bytes` is undefined. The bytes are valid until the next piece is requested. */
-export interface DiskPiece {
-  readonly offset: number;
-  readonly length: number;
-  readonly bytes: Uint8Array | undefined;
+/** The first `size` bytes of the disk. @throws TargetError */
+export function readBack(target: Target, size: number): AsyncIterable<DiskPiece> {
+  return target.readBack?.(size) ?? readSparsely(target, 0, size);
 }
 
-const PIECE_LENGTH = MIB;
-
 /**
- * Ascending, contiguous pieces of [start, size).
+ * Ascending, contiguous pieces of [start, end).
  * @param buffer for a caller with many ranges, whose buffers would be collected late
- * @throws TargetError TARGET_IO where the target ends before `size`, or cannot be read
+ * @throws TargetError TARGET_IO where the target ends before `end`, or cannot be read
  */
-export function* readTarget(target: Target, size: number, start = 0, buffer?: Buffer): Generator<DiskPiece> {
-  let offset = start;
-  while (offset < size) {
-    const dataStart = Math.min(size, target.nextData(offset));
-    if (dataStart > offset) {
-      yield { offset, length: dataStart - offset, bytes: undefined };
-      offset = dataStart;
-      continue;
-    }
-    buffer ??= Buffer.alloc(Math.min(PIECE_LENGTH, size - offset));
-    const piece = buffer.subarray(0, Math.min(buffer.length, size - offset));
-    if (target.readAt(piece, offset) < piece.length) {
-      throw new TargetError("TARGET_IO", `${target.name} ends before byte ${offset + piece.length}`, {
-        context: { offset, size },
+export async function* readSparsely(
+  target: Pick<Target, "name" | "readAt" | "nextData">,
+  start: number,
+  end: number,
+  buffer: Uint8Array = new Uint8Array(Math.min(MIB, end - start)),
+): AsyncGenerator<DiskPiece> {
+  for (let offset = start, length; offset < end; offset += length) {
+    const hole = Math.min(end, (await target.nextData?.(offset)) ?? offset) - offset;
+    const bytes = hole > 0 ? undefined : buffer.subarray(0, end - offset);
+    length = bytes?.length ?? hole;
+    if (bytes !== undefined && (await target.readAt(bytes, offset)) < length) {
+      throw new TargetError("TARGET_IO", `${target.name} ends before byte ${offset + length}`, {
+        context: { offset, size: end },
       });
     }
-    yield { offset, length: piece.length, bytes: piece };
-    offset += piece.length;
+    yield { offset, length, bytes };
   }
 }
 
 /** The disk as a stream, which reports its holes as zeros. */
 export function targetStream(target: Target, size: number): ByteStream {
-  let at = 0;
-  const readSparse = (into: Uint8Array, maxZeros?: number): number => {
-    const hole = Math.min(size, target.nextData(at)) - at;
-    const count = hole > 0 ? -zerosAtOnce(hole, into, maxZeros) : target.readAt(into.subarray(0, size - at), at);
-    at += Math.abs(count);
-    return count;
+  const pieces = readBack(target, size)[Symbol.asyncIterator]();
+  let rest: Omit<DiskPiece, "offset"> = { length: 0, bytes: undefined };
+  const readSparse = async (into: Uint8Array, maxZeros?: number): Promise<number> => {
+    if (rest.length === 0) rest = (await pieces.next()).value ?? rest;
+    const { length, bytes } = rest;
+    if (length === 0) return 0;
+    const count = bytes === undefined ? zerosAtOnce(length, into, maxZeros) : Math.min(length, into.length);
+    into.set(bytes?.subarray(0, count) ?? []);
+    rest = { length: length - count, bytes: bytes?.subarray(count) };
+    return bytes === undefined ? -count : count;
   };
-  return { read: (into) => asRead(readSparse(into), into), readSparse, close: () => undefined };
+  const close = async (): Promise<void> => void (await pieces.return?.());
+  return { read: async (into) => await asRead(await readSparse(into), into), readSparse, close };
 }

@@ -18,8 +18,9 @@ import type { Spill } from "../io/spill.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
 import { Thread } from "../system/threads/thread.ts";
-import { writerSpec, type WriterSpec } from "./positioned-writer.ts";
-import { Storage } from "./storage-calls.ts";
+import type { FileSpec } from "./writer/file-storage.ts";
+import { nextDataIn, storageCall } from "./writer/sector-writer.ts";
+import { WriterHandle } from "./writer/writer-handle.ts";
 import { readFully as readAt } from "../system/positioned-io.ts";
 
 const CHECK_SCRATCH = "Check that this scratch space is writable, and that its filesystem and pool have room";
@@ -32,9 +33,10 @@ export const TEMPORARY_NAME = /^\.decant-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]
 
 /** Every method but `close` throws TargetError. */
 export class TemporaryFile implements Spill {
-  /** For other threads. The file does not see their writes, so call `sync` once they have finished. */
-  readonly writer: WriterSpec;
-  readonly #storage: Storage;
+  readonly name: string;
+  readonly spec: FileSpec;
+  /** The file does not see the writes that go straight there, so call `finish` before reading them. */
+  readonly writer: WriterHandle;
   /** The end of all that `write` was given, and of the part that it stored. */
   #size = 0;
   #storedSize = 0;
@@ -48,14 +50,12 @@ export class TemporaryFile implements Spill {
       upload: `${CHECK_SCRATCH}. For a larger scratch volume, set the annotation decant.dev/scratch-size.`,
       pod: `${CHECK_SCRATCH}.`,
     };
-    const file = { fd: openUnnamed(folder, remedy), name: `a temporary file in ${folder}`, temporary: { remedy } };
-    this.writer = writerSpec(
-      { ...file, sectorSize: 1, capacity: undefined, direct: false, heldHead: undefined },
-      loadKernel(),
-    );
-    this.#storage = new Storage(thread, this.writer);
+    this.name = `a temporary file in ${folder}`;
+    const file = { fd: openUnnamed(folder, remedy), name: this.name, remedy };
+    this.spec = { ...file, kind: "file", sectorSize: 1, direct: false, kernelCalls: true, isTemporary: true };
+    this.writer = new WriterHandle(thread, this.spec);
     // Only what is read back matters to the disk, and `readAt` checks that.
-    thread.writers.delete(this.#storage);
+    thread.handles.delete(this.writer);
   }
 
   /** Leaves holes for zeros, with which a preallocated or trimmed image would fill the volume. */
@@ -67,54 +67,53 @@ export class TemporaryFile implements Spill {
       while (at < bytes.length && !isZero(bytes.subarray(at, at + block))) at += block;
       const data = bytes.subarray(start, at);
       if (data.length === 0) continue;
-      await this.#storage.write(data, offset + start);
+      await this.writer.write(data, offset + start);
       this.#storedSize = Math.max(this.#storedSize, offset + start + data.length);
     }
   }
 
   /** @returns the number of bytes, which is short only at the file's end */
   readAt(into: Uint8Array, offset: number): number {
-    const { fd, name, temporary } = this.writer;
-    this.#storage.requireDone();
-    if (this.#isDirty) throw new Error(`${name} is read before it is synced`);
-    try {
-      return readAt(fd, into, offset);
-    } catch (error) {
-      throw toTargetError(error, "read", name, temporary?.remedy);
-    }
+    this.writer.requireDone();
+    if (this.#isDirty) throw new Error(`${this.spec.name} is read before it is synced`);
+    return storageCall(this.spec, "read", () => readAt(this.spec.fd, into, offset));
+  }
+
+  nextData(offset: number): number {
+    return nextDataIn(this.spec.fd, offset, loadKernel());
   }
 
   read(into: Uint8Array, offset: number): void {
     const stored = into.subarray(0, Math.max(0, this.#storedSize - offset));
     if (this.readAt(stored, offset) < stored.length || into.length > Math.max(0, this.#size - offset))
-      throw new Error(`${this.writer.name} is too short`);
+      throw new Error(`${this.spec.name} is too short`);
     into.fill(0, stored.length);
   }
 
   async sync(): Promise<void> {
-    await this.#storage.flush();
+    await this.writer.call("flush");
     this.#isDirty = false;
   }
 
   /** Sets the file's length once it is written, and returns access to it. */
-  async finish(size: number, name: string): Promise<LocalAccess> {
-    await this.#storage.setLength(size, "resize");
+  async finish(size: number, name = this.name): Promise<LocalAccess> {
+    await this.writer.call("resize", size);
     await this.sync();
-    return openLocalAccess({ fd: this.writer.fd, name, size });
+    return openLocalAccess({ fd: this.spec.fd, name, size });
   }
 
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     // The descriptor's number may be reused at once, so a queued write could otherwise reach another file.
-    const closed = this.#storage.close();
-    if (this.#storage.pendingCalls === 0) this.#closeDescriptor();
+    const closed = this.writer.close();
+    if (this.writer.pendingCalls === 0) this.#closeDescriptor();
     else void closed.then(() => this.#closeDescriptor());
   }
 
   #closeDescriptor(): void {
     try {
-      fs.closeSync(this.writer.fd);
+      fs.closeSync(this.spec.fd);
     } catch {
       // NFS reports failed writes here, but only of data that was never read.
     }

@@ -31,7 +31,7 @@ export interface Zeroing {
   /** Learns that data is about to be written up to this offset. */
   onData?(end: number): void;
   /** Waits for writes in flight, which complete in any order. */
-  drain(): Promise<void>;
+  drain(): Promise<unknown>;
   /**
    * Returns a generator function that zeroes a range ahead of its data and yields each zeroed piece, or undefined if
    * zeroing ahead is not cheap.

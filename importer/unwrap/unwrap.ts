@@ -93,8 +93,6 @@ export type Unwrapped = Detected & { readonly chain?: readonly ChainLayer[] } & 
 interface Facts {
   /** The names of the wrappers, outermost first, such as `gzip`, `tar`. */
   readonly wrappers: string[];
-  /** Set if any of the wrappers has a slow decoder. */
-  isSlow?: true;
   /** The least size of the content, if the innermost wrapper states one. */
   statedSize?: number | undefined;
   /** The size of the archives that were copied to a spill file. */
@@ -324,7 +322,6 @@ function innermost(
 
 function addWrapper(found: Facts, wrapper: Wrapper): void {
   const { wrappers } = found;
-  if ("isSlow" in wrapper) found.isSlow = true;
   if (wrappers.length === MAX_WRAPPERS) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",

@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import * as fc from "fast-check";
 import * as compare from "../../cmd/compare.ts";
-import type { DiskPiece } from "../../importer/targets/target-reader.ts";
+import type { DiskPiece } from "../../importer/io/range-reader.ts";
 import { firstDifference } from "../../importer/engine/first-difference.ts";
 import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 import { buildTar } from "../support/builders/tar.ts";

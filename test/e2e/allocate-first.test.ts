@@ -77,11 +77,11 @@ describe(
         }),
       ));
 
-    it("is not done by several decoding threads", () =>
+    it("is done with any number of decoding threads, since one thread writes", () =>
       ext4.use(({ file }) =>
         withImage("-c -o cluster_size=2M", async (run) => {
-          assert.deepEqual((await run(file, "--no-flush", "--threads", "2")).ranges, []);
-          assert.notDeepEqual((await run(file, "--no-flush", "--threads", "1")).ranges, []);
+          for (const threads of ["1", "2"])
+            assert.deepEqual((await run(file, "--no-flush", "--threads", threads)).ranges[0], [0, 2]);
         }),
       ));
 

@@ -79,7 +79,7 @@ describe("compressed qcow2 output", { skip: requireTools("qemu-img") }, () => {
     withDisk(async (at) => {
       const target = openTarget(at("out"), ZLIB);
       await target.begin(MIB);
-      const write = () => target.ordered.write({ bytes: Buffer.alloc(CLUSTER, 1), offset: 0, isBlock: true });
+      const write = () => target.writer.put([{ bytes: Buffer.alloc(CLUSTER, 1), offset: 0, isCompressed: true }]);
       await write();
       await assert.rejects(write, /written twice/);
       target.abort();
@@ -124,12 +124,16 @@ describe("-c on mixed data", { skip: requireTools("qemu-img") }, () => {
     withTemporaryFolder(async (folder) => {
       fs.writeFileSync(`${folder}/base`, Buffer.alloc(70 * MIB, 1));
       qemuImg("create", "-f", "qcow2", "-F", "raw", "-b", "base", `${folder}/top`);
-      const flush = context.mock.method(fs, "fdatasync");
+      const unnamed = [];
+      context.mock.method(fs, "fdatasync", (fd, done) => {
+        if (fs.fstatSync(fd).nlink === 0) unnamed.push(fd);
+        done(null);
+      });
       await convert(`${folder}/base`, `${folder}/out`, {
         outputFormat: "qcow2",
         compression: "zstd",
         overlays: [`${folder}/top`],
       });
-      assert.equal(flush.mock.callCount(), 0);
+      assert.deepEqual(unnamed, []);
     }));
 });

@@ -101,7 +101,7 @@ it("writes or zeroes every byte of the disk and none after it, in any order of c
     );
 });
 
-it("replaces all old data under the disk, wherever the writer thread takes over", { skip }, async () => {
+it("replaces all old data under the disk, on whichever thread the writer is", { skip }, async () => {
   for (const seed of seeds(CASES / 4, { first: 1, tests: 2 }))
     await withTemporaryFolder((folder) =>
       withLoopDevice({ size: CAPACITY }, async (device) => {

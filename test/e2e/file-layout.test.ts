@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import { zstdCompressSync } from "node:zlib";
 import { KIB, MIB } from "../../formats/helpers/bytes.ts";
 import { convert, convertAllDisks } from "../../importer/index.ts";
-import { PositionedWriter } from "../../importer/targets/positioned-writer.ts";
+import { SectorWriter } from "../../importer/targets/writer/sector-writer.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { send, withTransferSite } from "../support/process/transfer-workers.ts";
 import { runWorker, workerPlace } from "../support/process/worker.ts";
@@ -38,7 +38,7 @@ const onXfs = (body) =>
 
 function takeRoomAtFirstWrite(context, volume, size) {
   writeInline(context);
-  context.mock.method(PositionedWriter.prototype, "write").mock.mockImplementationOnce(function (...args) {
+  context.mock.method(SectorWriter.prototype, "write").mock.mockImplementationOnce(function (...args) {
     assert.equal(hintOf(`${volume}/.disk.img.decant-partial`), MIB);
     sh(volume, `fallocate -l ${size} neighbour`);
     this.write(...args);

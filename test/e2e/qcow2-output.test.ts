@@ -116,8 +116,8 @@ describe("qcow2 output", { skip: requireTools("qemu-img", "qemu-io") }, () => {
       const target = openTarget(at("out"), QCOW2);
       await target.begin(2 * GIB);
       // With the header, the L1 table and four L2 tables, one cluster of the first refcount block is left.
-      for (let cluster = 0; cluster < 32_761; cluster++) await target.writeAt(Buffer.of(1), cluster * 64 * KIB);
-      await target.finish();
+      for (let cluster = 0; cluster < 32_761; cluster++) await target.writer.write(Buffer.of(1), cluster * 64 * KIB);
+      await target.finish({ size: 2 * GIB });
       await target.flush();
       target.commit();
       qemuImg("check", at("out"));
@@ -127,7 +127,7 @@ describe("qcow2 output", { skip: requireTools("qemu-img", "qemu-io") }, () => {
     inFolder(async (at) => {
       const target = openTarget(at("out"), QCOW2);
       await target.begin(MIB);
-      await target.finish();
+      await target.finish({ size: MIB });
       t.mock.method(fs, "fsyncSync", (fd) => fs.writeSync(fd, "x", 64 * KIB));
       await assert.rejects(() => target.flush(true), { code: "TARGET_IO" });
       target.abort();

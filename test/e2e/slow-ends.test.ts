@@ -15,7 +15,7 @@ import { requirePtrace, requireTools } from "../support/tools.ts";
 describe("a slow source without a length", { concurrency: true }, () => {
   for (const [title, lengthMib] of [
     ["that the main thread writes", 2],
-    ["that starts the writer thread", 12],
+    ["that starts the target's thread", 12],
   ])
     it(`is not blamed on the target: a disk ${title}`, () =>
       withFolder(async (cwd) => {

@@ -253,7 +253,7 @@ describe("decant convert of a qcow2", { skip }, () => {
 
 describe("a qcow2 that is larger than its device", { skip: skip || requireLoopDevices() }, () => {
   it("is refused after its header is read, and the device is not written", async (context) => {
-    // The count covers the whole process, so it would include the scripts that a writer thread loads.
+    // The count covers the whole process, so it would include the scripts that a target's thread loads.
     writeInline(context);
     const image = changedImage(new Uint8Array(0), (file) => qemuImg("create", "-q", "-f", "qcow2", file, "16T"));
     await withTemporaryFolder(async (folder) => {

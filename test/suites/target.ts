@@ -1,10 +1,7 @@
 /** Tests shared by all target kinds. */
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { describe, it } from "node:test";
-import { Worker } from "node:worker_threads";
 import type { Target } from "../../importer/targets/target.ts";
-import type { WriteWork } from "../support/process/write-worker.ts";
 import { commit, withTarget } from "../../importer/targets/owner.ts";
 
 const KIB = 1024;
@@ -27,7 +24,7 @@ export interface PlaceOptions {
 /** Creates a file or device for at least DISK_SIZE bytes, opens it as a target, runs `body` and cleans up. */
 export type WithPlace = (options: PlaceOptions, body: (place: OpenedPlace) => void | Promise<void>) => Promise<void>;
 
-/** Runs every case with the calls on the main thread, and again on the writer thread. */
+/** Runs every case with the calls on the main thread, and again on the target's thread. */
 export function describeTarget(kind: string, skip: false | string, withPlace: WithPlace): void {
   describeCases(`${kind}, inline`, skip, withPlace);
   describeCases(`${kind}, threaded`, skip, (options, body) =>
@@ -61,7 +58,7 @@ function describeCases(kind: string, skip: false | string, withPlace: WithPlace)
           const seen = Buffer.alloc(DISK_SIZE);
           for (let at = 0; at < DISK_SIZE; at += 700_000) {
             const piece = seen.subarray(at, at + 700_000);
-            assert.equal(target.readAt(piece, at), piece.length);
+            assert.equal(await target.readAt(piece, at), piece.length);
           }
           assertSame(seen, disk);
           commit([target]);
@@ -78,20 +75,16 @@ function describeCases(kind: string, skip: false | string, withPlace: WithPlace)
         });
       });
 
-      it(`accepts interleaved sub-sector writes from two threads, ${variant}`, async () => {
+      it(`accepts interleaved writes that are shorter than a sector, ${variant}`, async () => {
         await withPlace(options, async ({ target, read }) => {
           await target.begin(DISK_SIZE);
           const offset = MIB - 4 * KIB; // straddles the first MiB, which is held back until commit
-          const toCome = new SharedArrayBuffer(4);
-          new Int32Array(toCome)[0] = 2;
-          const work = { spec: must(target.writer), offset, pieces: 8192, pieceLength: 128, step: 2, toCome };
-          await Promise.all([runWorker({ ...work, first: 0 }), runWorker({ ...work, first: 1 })]);
-          await target.resize(DISK_SIZE);
-          await target.finish?.();
-          await target.flush();
+          const expected = Buffer.alloc(64 * KIB);
+          for (const first of [0, 128])
+            for (let at = first; at < expected.length; at += 256)
+              await target.writer.write(expected.subarray(at, at + 128).fill(at / 128), offset + at);
+          await finish(target);
           commit([target]);
-          const expected = Buffer.alloc(work.pieces * work.pieceLength);
-          for (let i = 0; i < work.pieces; i++) expected.fill(i, i * work.pieceLength, (i + 1) * work.pieceLength);
           assertSame(read()?.subarray(offset, offset + expected.length), expected);
         });
       });
@@ -100,10 +93,8 @@ function describeCases(kind: string, skip: false | string, withPlace: WithPlace)
     it("accepts a disk whose size is unknown at begin", async () => {
       await withPlace({}, async ({ target, read }) => {
         await target.begin(undefined);
-        await target.writeAt(Buffer.alloc(DISK_SIZE, 7), 0);
-        await target.resize(DISK_SIZE);
-        await target.finish?.();
-        await target.flush();
+        await target.writer.write(Buffer.alloc(DISK_SIZE, 7), 0);
+        await finish(target);
         commit([target]);
         target.abort(); // a no-op after commit
         assertSame(read(), Buffer.alloc(DISK_SIZE, 7));
@@ -113,7 +104,7 @@ function describeCases(kind: string, skip: false | string, withPlace: WithPlace)
     it("is not committed while a write is pending", async () => {
       await withPlace({}, async ({ target, read }) => {
         await target.begin(DISK_SIZE);
-        const queued = target.writeAt(Buffer.alloc(KIB, 7), 0);
+        const queued = target.writer.write(Buffer.alloc(KIB, 7), 0);
         assert.throws(() => commit([target]), /still pending/);
         await queued;
         await target.zeros.sync();
@@ -149,16 +140,20 @@ export async function writeDisk(target: Target, commits = true): Promise<Buffer>
   for (const [offset, length] of pieces) {
     target.zeros.add(at, offset - at);
     const bytes = disk.subarray(offset, offset + length).fill(`piece at ${offset} `);
-    await target.writeAt(bytes, offset);
+    await target.writer.write(bytes, offset);
     at = offset + length;
   }
   target.zeros.add(at, DISK_SIZE - at);
   await target.zeros.finish();
-  await target.resize(DISK_SIZE);
-  await target.finish?.();
-  await target.flush();
+  await finish(target);
   if (commits) commit([target]);
   return disk;
+}
+
+async function finish(target: Target): Promise<void> {
+  await target.resize(DISK_SIZE);
+  await target.finish?.({ size: DISK_SIZE });
+  await target.flush();
 }
 
 /** `assert.deepEqual` takes seconds for megabytes. */
@@ -175,15 +170,4 @@ function assertUnbootable(disk: Buffer | undefined): void {
   if (disk === undefined) return;
   assertSame(disk.subarray(0, MIB), Buffer.alloc(MIB));
   assertSame(disk.subarray(DISK_SIZE - MIB), Buffer.alloc(MIB));
-}
-
-async function runWorker(workerData: WriteWork): Promise<void> {
-  const worker = new Worker(new URL("../support/process/write-worker.ts", import.meta.url), { workerData });
-  const [code] = (await once(worker, "exit")) as [number];
-  assert.equal(code, 0);
-}
-
-function must<T>(value: T | undefined): T {
-  assert.ok(value !== undefined);
-  return value;
 }

@@ -42,7 +42,6 @@ interface HeaderLocation {
 
 export const sevenZip: CompressedArchive = {
   name: "7z",
-  isSlow: true,
   probe: (head) => hasMagic(head, "7z\xbc\xaf\x27\x1c"),
   needsIndex: (head) => headerLocation(Buffer.from(head.subarray(0, START_HEADER_LENGTH))).end > MAX_BUFFERED,
   async *entries(input, context) {

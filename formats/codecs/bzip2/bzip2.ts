@@ -15,7 +15,6 @@ const CRC_BITS = 32;
 
 export const bzip2: Codec = {
   name: "bzip2",
-  isSlow: true,
   probe: (head) => isHeader(head) && [BLOCK_MARKER, END_MARKER].includes(readBits(head, 32, MARKER_BITS)),
   decode(input, options) {
     const queue = new BlockQueue(input, options);

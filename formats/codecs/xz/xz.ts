@@ -17,7 +17,6 @@ import { skipZeroBlocks } from "./zero-blocks.ts";
 
 export const xz: Codec = {
   name: "xz",
-  isSlow: true,
   probe: (head) => hasMagic(head, XZ_MAGIC),
   statedSize: (_, file) => file && sizeFromIndex(file),
   decode(input: ByteStream, options: DecodeOptions): ByteStream {

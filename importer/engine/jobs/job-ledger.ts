@@ -12,10 +12,9 @@ import { asError, SourceError } from "../../errors.ts";
 import { splitZeros } from "../../io/zero-search.ts";
 import { ChangeSignal } from "../../system/change-signal.ts";
 import { BATCHED_VERSION, type Checkpoint, type CheckpointStore } from "../../targets/checkpoint-store.ts";
-import { BOOT_AREA, type Target } from "../../targets/target.ts";
+import { BOOT_AREA, type BareTarget } from "../../targets/target.ts";
 import type { DiskSums } from "../disk-sums.ts";
-import { MIN_ZERO_RANGE } from "./executor.ts";
-import { ITEM, ITEM_FIELDS, itemField, type FileJob } from "./job.ts";
+import { ITEM, ITEM_FIELDS, itemField, MIN_ZERO_RANGE, type FileJob } from "./job.ts";
 
 /** The minimum number of image bytes between two checkpoints. */
 const SAVE_INTERVAL = 24 * MIB;
@@ -41,7 +40,7 @@ export interface LedgerEntry extends Position {
 export interface LedgerOptions {
   readonly store: CheckpointStore;
   readonly restored: Checkpoint | undefined;
-  readonly target: Pick<Target, "kind" | "readAt" | "zeros">;
+  readonly target: Pick<BareTarget, "kind" | "readAt" | "zeros">;
   readonly virtualSize: number;
   /** The disk's checksums for verification. The data of skipped jobs is read back from the target and added to them. */
   readonly sums?: DiskSums | undefined;

@@ -1,11 +1,10 @@
 /**
- * A job is a thread's unit of work: extents to decode and write, with their stored bytes.
+ * A job is a thread's unit of work: extents to decode, with their stored bytes.
  *
  * Jobs are sent between threads, so they are typed arrays with one row of ITEM_FIELDS numbers per extent.
  */
 import type { EncodedStored, Extent, Stored } from "../../../formats/disk-format.ts";
 import type { Span } from "../../io/pieces.ts";
-import type { CollectedPiece } from "../ordered/collector.ts";
 
 /** Columns of a row. */
 export const ITEM = {
@@ -21,6 +20,12 @@ export const ITEM = {
 } as const;
 export const ITEM_FIELDS = 7;
 
+/**
+ * On a target that does not start zeroed, runs of zeros shorter than this are written like data. Longer runs are
+ * reported to the target, which zeroes them itself.
+ */
+export const MIN_ZERO_RANGE = 64 * 1024;
+
 export const PLAIN = 0;
 /** A row stores its encoding as an index into this list. */
 export const ENCODINGS: readonly ("plain" | EncodedStored["encoding"])[] = [
@@ -33,19 +38,13 @@ export const ENCODINGS: readonly ("plain" | EncodedStored["encoding"])[] = [
 ];
 
 export interface Job {
-  /** Shared memory, which stays unchanged until the job has ended. Other memory is transferred to the job's thread. */
+  /** Shared memory, which stays unchanged until the job has ended. Other memory is transferred to the job's decoder. */
   readonly bytes: Uint8Array;
   readonly items: Float64Array;
   /** Where each row's stored bytes start in `bytes`. This is no column of `items`, because checkpoints hash those. */
   readonly positions: Uint32Array;
   /** Asks for `crc` in the result. */
   readonly needsCrc?: boolean;
-  /** The jobs come in disk order, and one thread runs them all. */
-  readonly isSequential?: boolean;
-  /** Its place among the jobs that append blocks to the same file. */
-  readonly turn?: number | undefined;
-  /** Shared memory in which the job leaves its data, instead of writing it. */
-  readonly output?: Uint8Array | undefined;
 }
 
 /** A job whose input, a contiguous range of the image file, is still to be downloaded. */
@@ -59,11 +58,9 @@ export interface JobResult {
    * [virtual offset, length] pairs of the ranges that held only zeros and were not written. Empty if the target starts
    * zeroed.
    */
-  readonly zeroRanges: Float64Array;
+  readonly zeroRanges: readonly number[];
   /** The CRC-32 of the job's decoded bytes, in row order. Present if the job has `needsCrc`. */
   readonly crc?: number | undefined;
-  /** What the job's `output` holds. */
-  readonly pieces?: readonly CollectedPiece[] | undefined;
 }
 
 /** A job for data that is in memory already. */
@@ -104,6 +101,13 @@ export function itemExtent(items: Float64Array, row: number): Extent {
           skip: field(ITEM.skip),
         };
   return { kind: "data", offset: field(ITEM.offset), length: field(ITEM.length), stored };
+}
+
+/** A VHD's block is encoded, but not compressed: it only needs its bitmap applied. */
+export function hasRow({ items }: Job, kind: "encoded" | "compressed"): boolean {
+  for (let at = ITEM.encoding; at < items.length; at += ITEM_FIELDS)
+    if (items[at] !== PLAIN && (kind === "encoded" || ENCODINGS[items[at] as number] !== "vhd-block")) return true;
+  return false;
 }
 
 /** Where on the disk the job's data starts. */

@@ -13,7 +13,7 @@ import { interruptionPoint } from "../../system/event-loop-yielder.ts";
 import { PAGE } from "../../system/page-aligned.ts";
 import { routeExtent, type DiskOutlet } from "../disk-outlet.ts";
 import { ENCODED_RUN_LENGTH, JobPlanner, RUN_LENGTH } from "../jobs/planner.ts";
-import { PART_LENGTH } from "../ordered/split-job.ts";
+import { PART_LENGTH } from "../threads/plan-threads.ts";
 import { localJobs } from "./local-jobs.ts";
 import { JobReader, type ReadOptions } from "./read-jobs.ts";
 
@@ -26,7 +26,7 @@ export async function copyLocalDisk(
 ): Promise<void> {
   const yieldTurn = interruptionPoint(options.signal);
   // A compressed output has more jobs under way, on all threads.
-  const runLength = Math.min(runLengthOf(file), outlet.minHoleLength === undefined ? Infinity : PART_LENGTH);
+  const runLength = Math.min(runLengthOf(file), outlet.minHoleLength === undefined ? Infinity : PART_LENGTH.compressed);
   const planner = new JobPlanner(file.size, runLength);
   const reader = new JobReader(file, outlet, options);
   const runBatch = async (): Promise<void> => {

@@ -10,6 +10,7 @@ import { READS_AHEAD, runAhead } from "../../io/read-ahead.ts";
 import { ReadQueue } from "../../io/read-queue.ts";
 import { throttledFile } from "../../io/throttle.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
+import { addCounters } from "../jobs/counters.ts";
 import { JobBuffers } from "../jobs/job-buffers.ts";
 import { ITEM, ITEM_FIELDS, itemField } from "../jobs/job.ts";
 import { RUN_LENGTH } from "../jobs/planner.ts";
@@ -34,13 +35,11 @@ export class JobReader {
   readonly #buffers = new JobBuffers(RUN_LENGTH);
   readonly #queue: ReadQueue;
   readonly #seeks = new SlowSeeks();
-  readonly #fileOrder: boolean;
   readonly #onNote: ReadOptions["onNote"];
 
   constructor({ spec, pace }: RandomAccess, outlet: DiskOutlet, { signal, fileOrder = false, onNote }: ReadOptions) {
     this.#file = throttledFile(openBackgroundAccess(spec), pace);
     this.#outlet = outlet;
-    this.#fileOrder = fileOrder;
     // Parallel reads would reach the storage out of order.
     this.#queue = new ReadQueue(fileOrder ? 1 : MAX_PENDING_READS, signal);
     this.#onNote = fileOrder || pace !== undefined ? undefined : onNote;
@@ -60,11 +59,9 @@ export class JobReader {
       this.#seeks.add(request, waitedMs);
       if (this.#seeks.isSlow) this.#onNote?.(SEEKS_SLOWLY);
       // A stage's time is summed over the threads, and all of them wait for a late read.
-      pool.counters.add("readMs", waitedMs * pool.threads);
-      pool.counters.add("bytesRead", length);
-      pool.counters.add("reads", reads.length);
+      addCounters(pool.counters, { readMs: waitedMs * pool.threads, bytesRead: length, reads: reads.length });
       await pool
-        .submit({ bytes: buffer.subarray(0, length), items, positions, isSequential: !this.#fileOrder }, (result) => {
+        .submit({ bytes: buffer.subarray(0, length), items, positions }, (result) => {
           this.#buffers.release(buffer);
           this.#outlet.jobDone(result);
         })

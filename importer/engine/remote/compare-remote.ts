@@ -4,7 +4,7 @@
  * The image is downloaded as for a conversion, in file order, and each job is compared instead of written. Once a
  * difference is found, only the jobs that could hold an earlier difference are still downloaded.
  */
-import type { DiskPiece } from "../../targets/target-reader.ts";
+import type { DiskPiece } from "../../io/range-reader.ts";
 import { createBlockDecoder, type BlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
 import type { DiskImage, Extent } from "../../../formats/disk-format.ts";
@@ -14,7 +14,7 @@ import { endOf } from "../../io/pieces.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
 import { EventLoopYielder, interruptible } from "../../system/event-loop-yielder.ts";
 import type { CopyOutlet } from "../disk-outlet.ts";
-import { ExtentReader, type DiskReader } from "../disk-reader.ts";
+import { ExtentReader, type DiskReader } from "../../io/disk-reader.ts";
 import { firstDifference } from "../first-difference.ts";
 import { ITEM, ITEM_FIELDS, itemExtent, itemField, type Job } from "../jobs/job.ts";
 import { RemoteCopier } from "./copy-remote-disk.ts";
@@ -90,7 +90,7 @@ export class RemoteComparison implements Disposable {
       pool: {
         submit: async (job, done) => {
           await this.#inTurn(() => this.#compareJob(job));
-          done?.({ zeroRanges: new Float64Array(0) });
+          done?.({ zeroRanges: [] });
         },
         waitForJob: () => Promise.resolve(false),
       },

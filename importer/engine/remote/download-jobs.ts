@@ -5,6 +5,7 @@
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import type { FillPiece, PieceDownloader, PieceSink, Span } from "../../io/pieces.ts";
 import type { CopyOutlet } from "../disk-outlet.ts";
+import { addCounters } from "../jobs/counters.ts";
 import { JobBuffers } from "../jobs/job-buffers.ts";
 import type { LedgerEntry } from "../jobs/job-ledger.ts";
 import { ITEM, ITEM_FIELDS, itemField, lowestOffset, type FileJob } from "../jobs/job.ts";
@@ -112,8 +113,7 @@ export class JobDownload implements PieceSink<JobPiece> {
     await fill(bytes);
     const { pool } = this.#outlet;
     const { items } = job;
-    pool.counters?.add("bytesRead", length);
-    pool.counters?.add("reads", 1);
+    if (pool.counters !== undefined) addCounters(pool.counters, { bytesRead: length, reads: 1 });
     const positions = new Uint32Array(items.length / ITEM_FIELDS).map(
       (_, row) => itemField(items, row, ITEM.storedAt) - job.input.offset,
     );

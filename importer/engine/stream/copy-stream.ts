@@ -20,7 +20,7 @@ import type { DiskOutlet } from "../disk-outlet.ts";
 import { FutureExtents } from "../jobs/future-extents.ts";
 import { Hold } from "./hold.ts";
 import type { Spill } from "../../io/spill.ts";
-import { MIN_ZERO_RANGE } from "../jobs/executor.ts";
+import { MIN_ZERO_RANGE } from "../jobs/job.ts";
 import { SLOT_LENGTH, type Slab } from "../jobs/slab.ts";
 import { StreamBuffer, MAX_SHARED_TAIL, type LiveSlot } from "./stream-buffer.ts";
 import { StreamJobs, type Pending } from "./stream-jobs.ts";

@@ -6,7 +6,7 @@ import { alignDown, SECTOR } from "../../../formats/helpers/bytes.ts";
 import { MAX_TAIL_GAP, TAIL_LENGTH } from "../../../formats/disk-format.ts";
 import { splitZeros } from "../../io/zero-search.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
-import { MIN_ZERO_RANGE } from "../jobs/executor.ts";
+import { MIN_ZERO_RANGE } from "../jobs/job.ts";
 import { SLOT_LENGTH, type Slab } from "../jobs/slab.ts";
 import type { StreamBuffer } from "./stream-buffer.ts";
 

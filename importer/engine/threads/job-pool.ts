@@ -1,127 +1,93 @@
 /**
- * Runs a bounded number of jobs at once, on the target's writer thread and on further threads. The first error stops
- * all of them.
+ * Runs a bounded number of jobs at once. Decoders take them in any order, and their pieces go to the target in the order of
+ * the jobs. So the result depends neither on the number of threads nor on their speed. The first error stops all jobs.
  */
-import { isArrayBuffer } from "node:util/types";
+import { copyBytes, MIB } from "../../../formats/helpers/bytes.ts";
+import { timesPowerOfX } from "../../../formats/helpers/crc-polynomial.ts";
 import { asError, Interrupted } from "../../errors.ts";
 import { ChangeSignal } from "../../system/change-signal.ts";
 import { EventLoopYielder } from "../../system/event-loop-yielder.ts";
-import { Hosted } from "../../system/threads/hosted.ts";
-import { Thread } from "../../system/threads/thread.ts";
-import { JobExecutor, type ExecutorSpec } from "../jobs/executor.ts";
-import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN, type Job, type JobResult } from "../jobs/job.ts";
-import type { OrderedOutput } from "../ordered/ordered-output.ts";
-import { splitJob } from "../ordered/split-job.ts";
-import { Turns } from "../ordered/turns.ts";
-import { Counters, sumTotals, type Totals } from "./counters.ts";
-import { mostJobs, type ThreadPlan } from "./plan-threads.ts";
+import type { Thread } from "../../system/threads/thread.ts";
+import type { Piece } from "../../targets/writer/disk-writer.ts";
+import type { Put } from "../../targets/writer/writer-handle.ts";
+import { BlockJoiner } from "../jobs/block-joiner.ts";
+import { addCounters, newCounters } from "../jobs/counters.ts";
+import { JobBuffers } from "../jobs/job-buffers.ts";
+import type { DecoderSpec } from "../jobs/job-decoder.ts";
+import { hasRow, type Job, type JobResult } from "../jobs/job.ts";
+import { MAX_EXPANSION, measureJob, splitJob } from "../jobs/split-job.ts";
+import { Decoders } from "./decoders.ts";
+import type { ThreadPlan } from "./plan-threads.ts";
 
-export type PoolSpec = Omit<ExecutorSpec, "blocks" | "turns" | "counters" | "stopped" | "heartbeat">;
-
-/** After one thread has crashed, how long the others may take to end by themselves. */
-const CRASH_GRACE_MS = 10_000;
-
-/** The main thread's handle on a `JobExecutor`. */
-class JobRunner extends Hosted<JobExecutor> {
-  readonly compress = this.method("compress");
-
-  constructor(thread: Thread, spec: ExecutorSpec) {
-    super(thread, "jobs", spec, () => new JobExecutor(spec));
-  }
-
-  /** The main thread gets a job only if no other thread is running. */
-  get load(): number {
-    return this.thread.isRunning ? this.pendingCalls : Infinity;
-  }
-
-  run(job: Job): Promise<JobResult> {
-    const { buffer } = job.bytes;
-    const bytes = job.items.reduce((sum, value, at) => (at % ITEM_FIELDS === ITEM.length ? sum + value : sum), 0);
-    return this.call("run", [job], bytes, isArrayBuffer(buffer) ? buffer : undefined);
-  }
-}
+/** A single thread that only copies would run out of work whenever the main thread waits for a core. */
+const MIN_PARTS = 4;
+/** Two slots for each thread keep it busy, and this many more hold what is being written. */
+const SPARE_SLOTS = 2;
+const NO_SLOT = new Uint8Array(0);
 
 export class JobPool {
-  /** For the readers on the main thread to count in. `totals` includes them. */
-  readonly counters = new Counters();
-  readonly #allCounters = [this.counters];
-  readonly #runners: JobRunner[] = [];
-  readonly #ownThreads: AsyncDisposable[] = [];
+  /** The readers on the main thread count here too. */
+  readonly counters = newCounters();
+  readonly #spec: DecoderSpec;
+  readonly #plan: ThreadPlan;
+  readonly #thread: Thread;
+  readonly #put: Put;
+  readonly #decoders: Decoders;
+  readonly #joiner: BlockJoiner | undefined;
+  readonly #slots = new JobBuffers(2 * MIB);
+  readonly #blocks = new JobBuffers(1);
   readonly #changed = new ChangeSignal();
   readonly #yielder = new EventLoopYielder();
-  readonly #stopped = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
-  readonly #spec: PoolSpec;
-  readonly #plan: ThreadPlan;
-  readonly #writer: Thread;
-  readonly #ordered: OrderedOutput | undefined;
-  readonly #turns: Turns | undefined;
-  /** Those that take turns, with the next one first. */
-  readonly #rotation: JobRunner[] = [];
-  #unfinished = 0;
+  /** Resolve once the latest part has passed the joiner, and once it has been given to the target. */
+  #joined: Promise<unknown> = Promise.resolve();
+  #sent: Promise<unknown> = Promise.resolve();
+  #parts = 0;
   #error: Error | undefined;
 
-  constructor(spec: PoolSpec, plan: ThreadPlan, writer: Thread, ordered?: OrderedOutput) {
-    this.#ordered = ordered;
-    if (ordered !== undefined) ordered.compressors = this;
-    this.#turns = spec.writer?.map && new Turns();
-    this.#spec = spec;
-    this.#plan = plan;
-    this.#writer = writer;
-    this.#rotation.push(this.#add(writer));
-    // Under a limit, even a tiny image would block the main thread for long.
-    if (spec.limit !== undefined) writer.start();
-    this.#growTo(plan.atStart);
+  /** @param thread the target's */
+  constructor(spec: DecoderSpec, plan: ThreadPlan, thread: Thread, put: Put) {
+    [this.#spec, this.#plan, this.#thread, this.#put] = [spec, plan, thread, put];
+    this.#decoders = new Decoders(spec, thread);
+    this.#joiner = spec.blocks && new BlockJoiner(spec.blocks.size, spec.blocks.isAscending);
+    if (spec.blocks !== undefined) this.expectDecoding();
   }
 
-  /** How many threads run jobs now. */
+  /** How many threads decode jobs now. */
   get threads(): number {
-    return this.#runners.length;
+    return this.#decoders.threads;
   }
 
-  /** Whether the order of the jobs decides where the target puts their data. */
-  get isOrdered(): boolean {
-    return (this.#ordered ?? this.#turns) !== undefined;
-  }
-
-  /** Starts the threads for decoding before the first such job has been read. */
+  /** Starts the threads for decoding, even before the first such job has been read. */
   expectDecoding(): void {
-    this.#growTo(this.#plan.forDecoding);
+    this.#decoders.growTo(this.#plan.threads);
   }
 
-  /**
-   * Queues the job as soon as a thread's queue has room, and calls `done` once the job has succeeded. Rejects with the
-   * first error of any job.
-   */
+  /** Starts the job as soon as there is room, and calls `done` once it is written. Rejects with the first error of any job. */
   async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {
-    this.#prepareFor(job);
-    const parts = this.isOrdered ? splitJob(job, this.#ordered?.blocks) : [job];
-    const partDone = done && joinResults(parts.length, done);
+    const { blocks } = this.#spec;
+    if (hasRow(job, "compressed")) this.expectDecoding();
+    const needsSlots = blocks !== undefined || hasRow(job, "encoded");
+    const parts = needsSlots ? splitJob(job, this.#plan.partLength, blocks?.size) : [job];
+    let running: Promise<JobResult> | undefined;
     for (const part of parts) {
-      while (this.#error === undefined && this.#unfinished >= this.#mostJobs) await this.#changed.next();
-      await this.submitNow(part, partDone);
+      while (this.#error === undefined && this.#parts >= this.#mostParts(needsSlots)) await this.#changed.next();
+      this.#throwIfFailed();
+      running = this.#run(part, running);
+      void this.#track(running, part === parts.at(-1) ? done : undefined);
+      // Without threads, nothing above has yielded to the event loop.
+      await this.#yielder.due();
     }
   }
 
-  /** Like `submit`, but the job is queued before this returns, however full the queues are. */
-  async submitNow(job: Job, done?: (result: JobResult) => void): Promise<void> {
-    this.#throwIfFailed();
-    const runner = this.#nextRunner();
-    const isSequential = this.threads === 1 && job.isSequential === true;
-    const running = this.#run(runner, { ...job, isSequential, turn: this.#turns?.next() }, done);
-    if (runner.thread.isRunning) return;
-    await running;
-    this.#throwIfFailed();
-    await this.#yielder.due();
-  }
-
-  compress(memory: Uint8Array): Promise<number> {
-    return this.#nextRunner().compress(memory);
+  /** Starts a short job before it returns, however many are under way. The next other call reports an error. */
+  submitNow(job: Job, done: (result: JobResult) => void): void {
+    if (this.#error === undefined) void this.#track(this.#run(job), done);
   }
 
   /** Waits until one of the jobs under way has ended; false if there is none. Rejects with the first error of any job. */
   async waitForJob(): Promise<boolean> {
     this.#throwIfFailed();
-    if (this.#unfinished === 0) return false;
+    if (this.#parts === 0) return false;
     await this.#changed.next();
     this.#throwIfFailed();
     return true;
@@ -135,107 +101,89 @@ export class JobPool {
   /** Called once all of an image's jobs have been submitted. Rejects with the first error of any job. */
   async finish(): Promise<void> {
     await this.drain();
-    await this.#ordered?.finish();
+    await this.#write(Promise.resolve([]), true);
   }
 
-  totals(): Totals {
-    return sumTotals(this.#allCounters);
-  }
-
-  /** Abandons the jobs. It waits for a write that has begun, however long that takes, so that none comes later. */
+  /** Abandons the jobs, so that the target gets no further piece. */
   async close(): Promise<void> {
-    this.#fail(new Interrupted());
-    Atomics.store(new Int32Array(this.#stopped), 0, 1);
-    const threads = this.#runners.map(({ thread }) => thread);
-    using _ = setInterval(() => {
-      if (threads.some(({ hasCrashed }) => hasCrashed)) for (const thread of threads) thread.terminate();
-    }, CRASH_GRACE_MS);
-    await Promise.all(this.#runners.map((runner) => runner.close()));
-    await Promise.all(this.#ownThreads.map(async (thread) => await thread[Symbol.asyncDispose]()));
-    this.#ordered?.close();
+    this.#error ??= new Interrupted();
+    this.#changed.notify();
+    await this.#decoders.close();
   }
 
-  get #mostJobs(): number {
-    return Math.min(mostJobs(this.#plan, this.threads), this.#ordered?.mostParts ?? Infinity);
+  #mostParts(needsSlots: boolean): number {
+    const { queueDepth, partLength } = this.#plan;
+    if (!needsSlots) return Math.max(MIN_PARTS, this.threads * queueDepth);
+    // Each thread needs a block to compress, and a large one takes several parts.
+    return this.threads * (2 + Math.floor((this.#spec.blocks?.size ?? 0) / partLength)) + SPARE_SLOTS;
   }
 
-  #nextRunner(): JobRunner {
-    if (this.#turns !== undefined) {
-      // Two neighbouring jobs on one thread would make the next thread wait for both.
-      const next = this.#rotation.shift() as JobRunner;
-      this.#rotation.push(next);
-      return next;
-    }
-    // An ordered output waits for the writer thread, so that is the last choice.
-    const runners = this.#ordered === undefined ? this.#runners : this.#runners.toReversed();
-    return runners.reduce((least, one) => (one.load < least.load ? one : least));
-  }
-
-  #prepareFor({ items }: Job): void {
-    const { forCopying, forDecoding } = this.#plan;
-    if (this.threads === forDecoding) return;
-    for (let row = 0; row < items.length / ITEM_FIELDS; row++) {
-      if (itemField(items, row, ITEM.encoding) !== PLAIN)
-        this.#growTo(itemEncoding(items, row) === "vhd-block" ? forCopying : forDecoding);
-    }
-  }
-
-  #growTo(count: number): void {
-    while (this.threads < count && this.#error === undefined) {
-      const further = new Thread(this.#writer);
-      this.#ownThreads.push(further.keepAlive());
-      const runner = this.#add(further);
-      for (const { thread } of this.#runners) thread.start();
-      // If the thread failed to start, its jobs would wait for their turns on the main thread, and block the earlier ones.
-      void further.idle().then(() => further.isRunning && this.#rotation.push(runner));
-    }
-  }
-
-  #add(thread: Thread): JobRunner {
-    const counters = new Counters();
-    const spec = {
-      ...this.#spec,
-      blocks: this.#ordered?.blocks,
-      turns: this.#turns?.shared,
-      counters: counters.shared,
-      stopped: this.#stopped,
-      heartbeat: thread.pendingWrites.heartbeat,
+  /** @param before the result of the job's earlier parts */
+  async #run(part: Job, before?: Promise<JobResult>): Promise<JobResult> {
+    const { length, slotLength } = measureJob(part, this.#spec.blocks !== undefined);
+    const slot = slotLength === 0 ? NO_SLOT : this.#slots.take(slotLength);
+    if (slot !== NO_SLOT) this.#thread.expect(length);
+    const decoding = this.#decoders.decode(part, slot);
+    await this.#write(decoding.then(({ pieces }) => pieces));
+    const [{ zeroRanges, crc, counters }, earlier] = await Promise.all([decoding, before]);
+    if (slot !== NO_SLOT) this.#slots.release(slot);
+    addCounters(this.counters, counters);
+    return {
+      zeroRanges: earlier?.zeroRanges.concat(zeroRanges) ?? zeroRanges,
+      // The CRC of joined data is that of its first part, shifted past the second, plus that of the second.
+      crc: crc === undefined ? undefined : (timesPowerOfX(earlier?.crc ?? 0, 8 * length) ^ crc) >>> 0,
     };
-    this.#allCounters.push(counters);
-    const runner = new JobRunner(thread, spec);
-    this.#runners.push(runner);
-    return runner;
   }
 
-  async #run(runner: JobRunner, job: Job, done: ((result: JobResult) => void) | undefined): Promise<void> {
-    this.#unfinished++;
+  /** Joining and writing each keep the order of the calls. Between them, several joined blocks are compressed at once. */
+  async #write(decoding: Promise<Piece[]>, isLast = false): Promise<void> {
+    const buffers: Uint8Array[] = [];
+    const joined = Promise.all([decoding, this.#joined]).then(([pieces]) => this.#join(pieces, isLast, buffers));
+    const sent = Promise.all([joined.then(({ pieces }) => pieces), this.#sent]).then(([pieces]) => {
+      this.#throwIfFailed();
+      return { written: this.#put(pieces.filter(({ bytes }) => bytes.length > 0)) };
+    });
+    [this.#joined, this.#sent] = [joined, sent];
+    addCounters(this.counters, await (await sent).written);
+    for (const buffer of buffers) this.#blocks.release(buffer);
+  }
+
+  /** @param buffers gets the memory of the blocks that are joined */
+  #join(decoded: Piece[], isLast: boolean, buffers: Uint8Array[]): { pieces: Piece[] | Promise<Piece[]> } {
+    const joiner = this.#joiner;
+    if (joiner === undefined) return { pieces: decoded };
+    const keep = (joined: Iterable<Piece>): Promise<Piece>[] =>
+      Array.from(joined, (piece) => this.#compress(piece, buffers));
+    const all = decoded.flatMap((piece) =>
+      piece.isCompressed ? [...keep(joiner.flush()), Promise.resolve(piece)] : keep(joiner.add(piece)),
+    );
+    return { pieces: Promise.all(isLast ? [...all, ...keep(joiner.flush())] : all) };
+  }
+
+  /** Copies a joined piece before it returns. Only a whole block can be compressed. */
+  async #compress({ offset, bytes }: Piece, buffers: Uint8Array[]): Promise<Piece> {
+    if (bytes.length !== this.#spec.blocks?.size) return { offset, bytes: new Uint8Array(bytes) };
+    const room = this.#blocks.take(MAX_EXPANSION * bytes.length);
+    buffers.push(room);
+    copyBytes(room, bytes);
+    const compressed = await this.#decoders.compress(room.subarray(0, bytes.length), room);
+    this.counters.compressMs += compressed.ms;
+    return { offset, bytes: compressed.bytes, isCompressed: true };
+  }
+
+  async #track(running: Promise<JobResult>, done: ((result: JobResult) => void) | undefined): Promise<void> {
+    this.#parts++;
     try {
-      const result = await (this.#ordered?.run(job, (one) => runner.run(one)) ?? runner.run(job));
-      // After a failure or `close`, the thread may have abandoned the job halfway.
+      const result = await running;
       if (this.#error === undefined) done?.(result);
     } catch (error) {
-      this.#fail(asError(error));
+      this.#error ??= asError(error);
     }
-    this.#unfinished--;
-    this.#changed.notify();
-  }
-
-  #fail(error: Error): void {
-    this.#error ??= error;
-    this.#turns?.cancel();
+    this.#parts--;
     this.#changed.notify();
   }
 
   #throwIfFailed(): void {
     if (this.#error !== undefined) throw this.#error;
   }
-}
-
-/** Calls `done` once, after the last part of a job. */
-function joinResults(count: number, done: (result: JobResult) => void): (result: JobResult) => void {
-  if (count === 1) return done;
-  const ranges: Float64Array[] = [];
-  return ({ zeroRanges }) => {
-    if (ranges.push(zeroRanges) === count) done({ zeroRanges: Float64Array.from(ranges.flatMap((one) => [...one])) });
-  };
 }

@@ -1,59 +1,40 @@
 /**
- * Decides how many threads run an image's jobs. The first of them is always the target's writer thread.
+ * Decides how many threads decode an image's jobs, and how much work may be under way. The first of them is always the
+ * target's own thread, which decodes only while the others are busier.
  */
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { THREAD_LIMITS } from "../../system/threads/thread.ts";
 
 export interface ThreadFacts {
   /** The most threads that the budget allows. */
   readonly threads: number;
-  readonly source: "local" | "download" | "stream" | "raw stream";
+  readonly source: "local" | "download" | "stream";
   /** The length of the image file, if it has random access. */
   readonly fileSize?: number | undefined;
-  /** The stream's decoder is too slow to keep a second writer busy. */
-  readonly hasSlowWrapper?: boolean | undefined;
-  readonly output: "buffered" | "direct" | "compressed";
-  /** A job's output waits in memory for the jobs before it. */
-  readonly isOrdered?: boolean;
+  /** `ordered` means that the order of the data decides where the target puts it. That also holds for `compressed`. */
+  readonly output: "flat" | "ordered" | "compressed";
 }
 
 export interface ThreadPlan {
-  readonly atStart: number;
-  /** Once a job has VHD blocks, which need only their bitmaps applied. */
-  readonly forCopying: number;
-  /** Once a job needs decompressing. */
-  readonly forDecoding: number;
-  /** How many jobs a thread may have at once, running or queued. */
+  /** How many run once a job needs decompressing or compressing. */
+  readonly threads: number;
+  /** How many parts of jobs may be under way for each thread. */
   readonly queueDepth: number;
+  /** A job is split once it covers this much of the disk. */
+  readonly partLength: number;
 }
 
-/** The kernel serializes buffered writes to one file, and direct writes share a queue. */
-const WRITERS = { buffered: 1, direct: 2 } as const;
+/** Longer parts need fewer messages, but more memory. Changing the last two can change an output's bytes. */
+export const PART_LENGTH = { flat: MIB, ordered: 1.5 * MIB, compressed: MIB / 2 } as const;
 
 /**
- * With two jobs, a thread does not idle while a message is in transit. Downloads and decompressors deliver in bursts, and
- * need more. A stream's jobs cost no memory, since they point into a fixed set of slots.
+ * Of a thread's three parts, one is decoded, one is queued, and one waits to be written. Downloads and decompressors deliver
+ * in bursts, and need more. A stream's jobs need no buffers of their own, since they point into its slab.
  */
-const QUEUE_DEPTH = { local: 2, download: 4, stream: 8, "raw stream": 8 } as const;
-/** One job runs, one is queued, and one waits for its turn to be written. */
-const ORDERED_DEPTH = 3;
-/** A single thread that only copies would run out of jobs whenever the main thread waits for a core. */
-const MIN_JOBS = 4;
+const QUEUE_DEPTH = { local: 3, download: 4, stream: 8 } as const;
 
-/** How many jobs so many threads may have together. */
-export function mostJobs({ queueDepth }: ThreadPlan, threads: number): number {
-  return Math.max(MIN_JOBS, threads * queueDepth);
-}
-
-export function planThreads(facts: ThreadFacts): ThreadPlan {
-  const { threads, source, fileSize = Infinity, hasSlowWrapper, output } = facts;
-  const queueDepth = facts.isOrdered === true ? ORDERED_DEPTH : QUEUE_DEPTH[source];
-  const fixed = (count: number): ThreadPlan => ({ atStart: count, forCopying: count, forDecoding: count, queueDepth });
+export function planThreads({ threads, source, fileSize = Infinity, output }: ThreadFacts): ThreadPlan {
+  const plan = { threads, queueDepth: QUEUE_DEPTH[source], partLength: PART_LENGTH[output] };
   // Compressing takes so much CPU that even a small image is worth all threads.
-  if (output === "compressed") return fixed(threads);
-  if (fileSize < THREAD_LIMITS.inlineBytes) return fixed(1);
-  if (source === "local") return { ...fixed(threads), atStart: 1 };
-  // The main thread is busy receiving and decoding a raw stream.
-  const forDecoding = source === "raw stream" ? Math.max(1, threads - 1) : threads;
-  const forCopying = Math.min(forDecoding, WRITERS[output]);
-  return { atStart: hasSlowWrapper === true ? 1 : forCopying, forCopying, forDecoding, queueDepth };
+  return output !== "compressed" && fileSize < THREAD_LIMITS.inlineBytes ? { ...plan, threads: 1 } : plan;
 }

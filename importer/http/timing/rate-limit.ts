@@ -23,7 +23,7 @@ const PIECES_PER_SECOND = 8;
 const REACHED = 0.9;
 
 /** The end of the reserved time, once `ms` more are reserved. */
-export function extendReservation(untilMs: number, ms: number, nowMs: number): number {
+function extendReservation(untilMs: number, ms: number, nowMs: number): number {
   return Math.max(untilMs, nowMs - CREDIT_MS) + ms;
 }
 

@@ -63,6 +63,7 @@ class ChainImport implements Import {
    * which restarts were already tried. Those of other overlays are dropped, to free their buffers.
    */
   readonly #restarted = new Map<Overlay, ImportAttempts>();
+  readonly #threads = new AsyncDisposableStack();
   #target: Owned<Target>;
   #attempts: ImportAttempts | undefined;
   /** The index of the image being imported: 0 for the base, then 1 for the first overlay. */
@@ -78,7 +79,7 @@ class ChainImport implements Import {
     this.#options = options;
     this.#signal = signal;
     this.#scope = endpoints.scope ?? options.warnings.scope();
-    this.#target = asDisk(endpoints.target);
+    this.#target = this.#keepThread(endpoints.target);
     this.#weights = [allocatedSize(endpoints.source), ...chain.overlays.map(({ size }) => size)];
   }
 
@@ -116,6 +117,7 @@ class ChainImport implements Import {
   /** See DataProcessor.run. */
   async run(): Promise<Report> {
     let { source } = this.#endpoints;
+    await using threads = this.#threads;
     try {
       const { overlays } = this.#chain;
       // These may then fail the import before anything is written.
@@ -132,6 +134,7 @@ class ChainImport implements Import {
       }
     } catch (error) {
       source.close();
+      await threads.disposeAsync();
       this.#target.abort();
       throw error;
     }
@@ -142,9 +145,7 @@ class ChainImport implements Import {
     this.#usageBelow = undefined;
     const report = await this.#importBase(base);
     this.#weights[0] ??= report.bytesRead;
-    // One thread serves all overlays, since starting it may take longer than writing one of them.
-    const expectedBytes = this.#chain.overlays.reduce((sum, { size = 0 }) => sum + size, 0);
-    const owner = { signal: this.#signal, onNote: this.#options.warnings.announce, expectedBytes };
+    const owner = { signal: this.#signal, onNote: this.#options.warnings.announce, expectedBytes: 0 };
     return await withTarget(this.#target, owner, () => this.#applyOverlays(report));
   }
 
@@ -221,11 +222,14 @@ class ChainImport implements Import {
   }
 
   #renewTarget(savesSpace = false): Owned<Target> {
-    return (this.#target = asDisk(this.#endpoints.reopenTarget(this.#target, savesSpace)));
+    return (this.#target = this.#keepThread(this.#endpoints.reopenTarget(this.#target, savesSpace)));
   }
-}
 
-function asDisk(target: AnyTarget): Owned<Target> {
-  if (!holdsDisk(target)) throw new Error("overlays need a disk as their target");
-  return target;
+  /** The target's writer, and so its thread, must last from the base to the last overlay. */
+  #keepThread(target: AnyTarget): Owned<Target> {
+    if (!holdsDisk(target)) throw new Error("overlays need a disk as their target");
+    target.thread.expect(this.#chain.overlays.reduce((sum, { size = Infinity }) => sum + size, 0));
+    this.#threads.use(target.thread.keepAlive());
+    return target;
+  }
 }

@@ -2,14 +2,14 @@
  * Combines the reports of a base and its overlays. The version, format and wrappers come from the base, the sizes from the last
  * overlay, and the counts are summed.
  */
-import type { Counter } from "../../engine/threads/counters.ts";
+import { addCounters } from "../../engine/jobs/counters.ts";
 import type { PhaseRecord } from "../../phases.ts";
 import type { Report } from "../report.ts";
 import { addUsage } from "../usage.ts";
 
 export function addOverlayReport(below: Report, overlay: Report): Report {
   const totals = { ...below.totals };
-  for (const counter of Object.keys(totals) as Counter[]) totals[counter] += overlay.totals[counter];
+  addCounters(totals, overlay.totals);
   const bytesWritten = below.bytesWritten + overlay.bytesWritten;
   return {
     ...overlay,

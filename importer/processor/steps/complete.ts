@@ -3,7 +3,8 @@
  * calls `checkSource` and commits by itself, once for all of them.
  */
 import type { Warning } from "../../../formats/disk-format.ts";
-import { readFirmware, type Firmware } from "../../../formats/partitions/firmware.ts";
+import { CATALOG_LENGTH, catalogOffset } from "../../../formats/partitions/el-torito.ts";
+import { firmwareOf, TABLE_LENGTH, type Firmware } from "../../../formats/partitions/firmware.ts";
 import type { ChecksummedStream } from "../../io/checksum.ts";
 import { confirmUnchanged, type ChangeCheck } from "../../sources/changes/changes.ts";
 import type { Source } from "../../sources/source.ts";
@@ -28,7 +29,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     role.sums === undefined ? changeCheck(context, input, (again) => givesSameDisk(context, state, again)) : undefined;
   const ofSource = await checkSource(source, input.checksummed, input.unwrapped.wrappers, check);
   refuseCutDownload(context, input.unwrapped);
-  const totals = writing.outlet.pool.totals();
+  const totals = { ...writing.outlet.pool.counters };
   const resumedBytes = writing.outlet.ledger?.skippedBytes ?? 0;
   context.warnings.add(...sourceNotes(source, resumedBytes));
   context.warnings
@@ -38,7 +39,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
       ...(options.checksum === undefined
         ? uncertainEndWarnings(source, input.unwrapped, input.image, virtualSize)
         : []),
-      ...(target.guestSectorSize === undefined ? [] : sectorSizeWarnings(target, virtualSize)),
+      ...(target.guestSectorSize === undefined ? [] : await sectorSizeWarnings(target, virtualSize)),
       ...(target.warningsFor?.(finalSize) ?? []),
       ...reflinkWarnings(options, totals),
       ...notesOf(input, virtualSize, finalSize, context, totals.bytesWritten + resumedBytes === 0),
@@ -56,9 +57,9 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   for (const late of input.lateManifests) await checkLateManifest(context, late);
   let digest =
     options.digest && staged === undefined ? await digestTarget(context, finalSize, input.secondReading) : undefined;
-  const firmware = firmwareOn(target, virtualSize);
+  const firmware = await firmwareOn(target, virtualSize);
   if (target.guestSectorSize === undefined)
-    context.warnings.scope().add(...sectorSizeWarnings(target, virtualSize, writing.head));
+    context.warnings.scope().add(...(await sectorSizeWarnings(target, virtualSize, writing.head)));
   // Check again, because flushing and verifying may have added warnings.
   options.warnings.check(options);
   if (staged !== undefined) {
@@ -120,9 +121,13 @@ export function changeCheck(
   return { strict: options.strict, signal, doubt, ...(isSame && { givesSameDisk: isSame }) };
 }
 
-function firmwareOn(target: Target, virtualSize: number): Firmware {
+async function firmwareOn(target: Target, virtualSize: number): Promise<Firmware> {
   if (!target.keepsData) return "unknown";
-  return readFirmware((into, offset) =>
-    offset < virtualSize ? target.readAt(into.subarray(0, virtualSize - offset), offset) : 0,
-  );
+  const read = async (offset: number, length: number): Promise<Uint8Array> => {
+    const bytes = new Uint8Array(Math.min(length, virtualSize - offset));
+    return bytes.subarray(0, await target.readAt(bytes, offset));
+  };
+  const head = await read(0, TABLE_LENGTH);
+  const offset = catalogOffset(head) ?? Infinity;
+  return firmwareOf(head, offset < virtualSize ? await read(offset, CATALOG_LENGTH) : undefined);
 }

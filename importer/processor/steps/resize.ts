@@ -2,7 +2,7 @@
  * Resize: sets the target's final size, and zeroes everything that the image did not write.
  */
 import { alignUp } from "../../../formats/helpers/bytes.ts";
-import { finishedDisk } from "../finished-disk.ts";
+import { diskSummary } from "../disk-summary.ts";
 import { startWriting } from "../start-writing.ts";
 import type { After, Before, Context, StateOf, Written } from "../state.ts";
 import { trace } from "../../system/trace.ts";
@@ -24,7 +24,7 @@ export async function resize(context: Context, before: Before<"Resize">): Promis
     if (zeros.startsZeroed) trace("zeros: skipped, since the target is new or is known to read as zeros");
     await target.resize(finalSize);
   });
-  if (role.followedBy !== "overlay") await target.finish?.(await finishedDisk(context, state, finalSize), signal);
+  if (role.followedBy !== "overlay") await target.finish?.(await diskSummary(context, state, finalSize));
   return { ...state, outcome: "resized", finalSize };
 }
 

@@ -1,7 +1,7 @@
 /**
  * The Info, Transfer and Complete steps of a run that unpacks a tar into a directory.
  */
-import { Counters } from "../../engine/threads/counters.ts";
+import { newCounters } from "../../engine/jobs/counters.ts";
 import type { DirectoryTarget } from "../../extract/directory-target.ts";
 import type { Unpacked } from "../../extract/extract-archive.ts";
 import { FileStream } from "../../io/file-stream.ts";
@@ -49,7 +49,7 @@ export async function completeArchive(
     firmware: "unknown",
     spilledBytes: 0,
     resumedBytes: 0,
-    totals: { ...new Counters().totals(), bytesWritten },
+    totals: { ...newCounters(), bytesWritten },
     digest: undefined,
   };
 }

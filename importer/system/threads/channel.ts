@@ -22,8 +22,8 @@ const ADDRESS_SPACE = { thread: 360 * MIB, rest: 300 * MIB } as const;
 export class Channel {
   /** Threads that may not have made their reservations yet. */
   static #starting = 0;
-  /** Why the thread takes no more requests. It may have left a shared lock held. */
-  crash: Error | undefined;
+  /** Why the thread takes no more requests. */
+  #crash: Error | undefined;
   readonly #port: MessagePort;
   readonly #worker: Worker;
   readonly #exited = Promise.withResolvers<void>();
@@ -38,7 +38,7 @@ export class Channel {
     const channel = new Channel();
     Channel.#starting++;
     const hasKernel = await channel.#nextReply().finally(() => Channel.#starting--);
-    // All threads share a target's write queue, so they need the same calls.
+    // The main thread plans the writes with the native calls in mind.
     if (hasKernel === true || loadKernel() === undefined) return channel;
     await channel.close();
     throw new Error("it cannot load the package koffi");
@@ -66,7 +66,7 @@ export class Channel {
     this.#worker.on("error", (error: Error) => this.#fail(error));
     this.#worker.on("exit", () => {
       this.#fail(new Error("a worker thread has ended"));
-      for (const { reject } of this.#awaited.splice(0)) reject(this.crash);
+      for (const { reject } of this.#awaited.splice(0)) reject(this.#crash);
       this.#exited.resolve();
     });
   }
@@ -74,7 +74,7 @@ export class Channel {
   /** @throws at once if the request cannot be sent */
   post(request: Request): Promise<unknown> {
     const { objectId, calls, moved } = request;
-    const { crash } = this;
+    const crash = this.#crash;
     if (crash !== undefined) return this.#exited.promise.then(() => Promise.reject(crash));
     const create = this.#objectIds.has(objectId) ? undefined : request.create;
     this.#port.postMessage({ objectId, create, calls, moved, number: this.#nextNumber }, moved ? [moved] : []);
@@ -88,18 +88,13 @@ export class Channel {
     return this.#exited.promise;
   }
 
-  /** A last resort: terminating a thread while it loads a native addon can abort the process. */
-  terminate(): void {
-    void this.#worker.terminate();
-  }
-
   #nextReply(): Promise<unknown> {
     return new Promise((resolve, reject) => this.#awaited.push({ resolve, reject, number: this.#nextNumber++ }));
   }
 
   #receive(reply: Numbered<Reply> | undefined): void {
     const [oldest] = this.#awaited;
-    if (this.crash !== undefined || oldest === undefined || reply?.number !== oldest.number)
+    if (this.#crash !== undefined || oldest === undefined || reply?.number !== oldest.number)
       return this.#fail(new Error("a worker thread's reply does not match its request"));
     this.#awaited.shift();
     if ("error" in reply) oldest.reject(reviveError(reply.error));
@@ -107,7 +102,7 @@ export class Channel {
   }
 
   #fail(error: Error): void {
-    this.crash ??= error;
+    this.#crash ??= error;
     this.#port.close();
   }
 }

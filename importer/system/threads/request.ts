@@ -1,15 +1,17 @@
 /**
  * What the main thread asks of a hosted object, and how that is carried out on any thread.
  */
+import { performance } from "node:perf_hooks";
+import { Interrupted } from "../../errors.ts";
 import { beat } from "./pending-writes.ts";
 import type { ThreadError } from "./thread-error.ts";
 
-/** The classes whose objects a thread can host. */
-export type HostedKind = "jobs" | "storage" | "table" | "members";
+/** The kinds of object that a thread can host. */
+export type HostedKind = "decoder" | "writer" | "members";
 
 export type MethodCall = readonly [method: string, ...args: unknown[]];
 
-/** Shared memory through which a batch of calls reports its progress, and is stopped. */
+/** Shared memory through which an object reports its progress, and is stopped. */
 export interface Control {
   readonly heartbeat: Float64Array;
   readonly stopped: Int32Array;
@@ -25,18 +27,29 @@ export interface Request {
   readonly moved?: ArrayBuffer | undefined;
 }
 
-export type Reply = { readonly result: unknown } | { readonly error: ThreadError };
+/** What each call of a request returned, and how long they took together. */
+export interface Returned {
+  readonly values: readonly unknown[];
+  readonly ms: number;
+}
+
+export type Reply = { readonly result: Returned | undefined } | { readonly error: ThreadError };
 
 /** Requests are numbered from 1. Reply 0 says that the thread has started, and whether it has native calls. */
 export type Numbered<Message> = Message & { readonly number: number };
 
-/** @returns the last call's result, which means nothing once `stopped` is set */
-export function runCalls(object: object, calls: readonly MethodCall[], { heartbeat, stopped }: Control): unknown {
-  let result: unknown;
+/** Ends one step of a long call. @throws Interrupted once the object is stopped */
+export function step({ heartbeat, stopped }: Control): void {
+  beat(heartbeat);
+  if (Atomics.load(stopped, 0) !== 0) throw new Interrupted();
+}
+
+export async function runCalls(object: object, calls: readonly MethodCall[], control: Control): Promise<Returned> {
+  const [values, started] = [[] as unknown[], performance.now()];
   for (const [method, ...args] of calls) {
-    if (Atomics.load(stopped, 0) !== 0) break;
-    result = Reflect.apply(Reflect.get(object, method), object, args);
-    beat(heartbeat);
+    step(control);
+    const value: unknown = Reflect.apply(Reflect.get(object, method), object, args);
+    values.push(value instanceof Promise ? await value : value);
   }
-  return result;
+  return { values, ms: performance.now() - started };
 }

@@ -22,28 +22,27 @@ import { FirstMib } from "./first-mib.ts";
 import { addWritten, Leftover, RECORD_AFTER_ABORT, RECORD_BEHIND_MARK, RECORD_LENGTH } from "./leftover.ts";
 import { leftoverOn } from "./partial-mark.ts";
 import { orUndefined } from "../../../formats/helpers/or-undefined.ts";
-import { flushWhenStalled, newOwnership, readStored } from "./ownership.ts";
+import { newOwnership, readStored } from "./ownership.ts";
 import { dataFinder, type CheckedPiece } from "./old-content.ts";
 import type { BlockDeviceOptions } from "./device-options.ts";
 import { OldBackupGpt } from "./old-backup-gpt.ts";
 import { DeviceReader } from "./read-back.ts";
 import { adviceToKeepThin, zerosNotes } from "./zeros-note.ts";
 import type { ReadPiece } from "../../io/range-reader.ts";
-import { dropCache } from "../page-cache.ts";
-import { PositionedWriter, writerSpec, type WriterSpec } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
-import { allocateLocks } from "../shared-locks.ts";
 import { takenOver } from "../taken-over.ts";
-import { BOOT_AREA, type Owned, type Target, type WritePlan } from "../target.ts";
+import { BOOT_AREA, type BareTarget, type Owned, type WritePlan } from "../target.ts";
 import { pathsOfDevice } from "../progress-paths.ts";
-import { startEarlyFlush, type EarlyFlush } from "../early-flush.ts";
-import { Storage } from "../storage-calls.ts";
+import { Flusher } from "../flusher.ts";
+import type { DeviceSpec, DeviceStorage } from "../writer/device-storage.ts";
+import { SectorWriter, writeZeros } from "../writer/sector-writer.ts";
+import { WriterHandle } from "../writer/writer-handle.ts";
 import { ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
 import type { Warnings } from "../../warnings.ts";
 import { oldSignatureWarnings } from "./old-signatures.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 
-export class BlockDeviceTarget implements Owned<Target> {
+export class BlockDeviceTarget implements Owned<BareTarget> {
   readonly kind = "block-device";
   readonly name: string;
   readonly zeros: ZeroRanges;
@@ -51,27 +50,25 @@ export class BlockDeviceTarget implements Owned<Target> {
   readonly capacity: number;
   readonly keepsData = true;
   readonly guestSectorSize: number;
-  readonly writer: WriterSpec;
+  readonly writer: WriterHandle<DeviceStorage>;
   readonly warnings: Warnings;
   readonly checkpoints: CheckpointStore | undefined;
   readonly thread = new Thread();
-  readonly #storage: Storage;
+  readonly #spec: DeviceSpec;
   readonly #firstMib: FirstMib;
-  readonly #stallTimer: NodeJS.Timeout | undefined;
   readonly #fd: number;
   readonly #rdev: number;
   readonly #options: BlockDeviceOptions;
   readonly #head: Uint8Array;
-  readonly #writer: PositionedWriter;
   /** Writes directly to the device, bypassing the in-memory copy of the first MiB. */
-  readonly #unheld: PositionedWriter;
+  readonly #unheld: SectorWriter;
   readonly #zeroing: DeviceZeroing;
   readonly #leftover: Leftover;
   readonly #reader: DeviceReader;
   readonly #oldBackup: OldBackupGpt;
   /** The disk's end as far as it is known, in bytes rounded up to a whole sector; 0 before `begin`. */
   #end = 0;
-  #earlyFlush: EarlyFlush | undefined;
+  readonly #flusher: Flusher;
   #isVerifying = false;
   #open = true;
 
@@ -88,8 +85,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     this.#fd = fd;
     this.#rdev = rdev;
     this.#options = options;
-    const heldHead = new SharedArrayBuffer(Math.min(BOOT_AREA, this.capacity));
-    this.#head = new Uint8Array(heldHead);
+    const head = (this.#head = new Uint8Array(new SharedArrayBuffer(Math.min(BOOT_AREA, this.capacity))));
     const { sectorSize, capacity } = this;
     const ownership = newOwnership(name, fd, sectorSize);
     const start = orUndefined(() => readStored(ownership, RECORD_AFTER_ABORT + RECORD_LENGTH));
@@ -100,18 +96,11 @@ export class BlockDeviceTarget implements Owned<Target> {
       isOwnVolume,
     );
     const { sums } = this.#leftover;
-    this.writer = writerSpec({ fd, name, sectorSize, capacity, direct, heldHead, ownership, sums }, kernel);
-    this.#writer = new PositionedWriter(this.writer);
-    this.#storage = new Storage(this.thread, this.writer, kernel, preallocate);
-    // This writer has its own locks, because a terminated thread may still hold one of the shared locks.
-    this.#unheld = new PositionedWriter({
-      ...this.writer,
-      heldHead: undefined,
-      queue: undefined,
-      locks: allocateLocks(),
-      writeBehind: undefined,
-      ownership: undefined,
-    });
+    const place = { fd, name, sectorSize, direct, capacity, preallocate, kernelCalls: kernel !== undefined };
+    this.#spec = { ...place, kind: "device", head, ownership, sums };
+    this.writer = new WriterHandle(this.thread, this.#spec, kernel);
+    this.#flusher = new Flusher(this, this.#spec, kernel);
+    this.#unheld = new SectorWriter(place);
     this.#reader = new DeviceReader(name, { fd, direct });
     this.#oldBackup = new OldBackupGpt(capacity, this.#reader, this.#unheld, earlier && earlier.#oldBackup);
     this.#firstMib = new FirstMib(fd, this.#head.length, this.#unheld, ownership, this.#leftover);
@@ -124,13 +113,12 @@ export class BlockDeviceTarget implements Owned<Target> {
       clear: (ranges) => this.#clear(ranges),
       isSlow: () => this.#zeroing.isSlow,
       onData: (end) => this.#recordWrite(end),
-      drain: () => this.#storage.drain(),
+      drain: () => this.writer.call("drain"),
       ahead: () =>
         this.checkpoints?.isRestored !== true && this.#zeroing.canZeroAhead
           ? (range) => this.#zeroAhead(range)
           : undefined,
     });
-    if (!direct) this.#stallTimer = flushWhenStalled(ownership);
     if (options.stateFolder === undefined) return;
     const file = options.checkpointFile ?? pathsOfDevice(options.stateFolder, rdev).checkpoint;
     this.checkpoints = new CheckpointStore(file, {
@@ -164,11 +152,13 @@ export class BlockDeviceTarget implements Owned<Target> {
     this.#firstMib.begin(this.#end, resumes, () => {
       this.#zeroTail();
       this.#oldBackup.remove();
-      for (const [offset, length] of magics) if (offset >= this.#end) this.#unheld.zeroes(offset, length);
+      for (const [offset, length] of magics) if (offset >= this.#end) writeZeros(this.#unheld, offset, length);
     });
     this.#probeZeroing();
     this.#putRecord(RECORD_BEHIND_MARK);
-    this.#earlyFlush = startEarlyFlush(this.writer, this.checkpoints, plan);
+    this.#flusher.start(plan);
+    // The holes of even a small image may have to be written.
+    this.thread.expect(virtualSize ?? Infinity);
   }
 
   reach(size: number): void {
@@ -180,13 +170,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     this.#putRecord(RECORD_BEHIND_MARK);
   }
 
-  writeAt(bytes: Uint8Array, offset: number): Promise<void> {
-    this.#recordWrite(offset + bytes.length);
-    return this.#storage.write(bytes, offset);
-  }
-
   readAt(into: Uint8Array, offset: number): number {
-    this.#writer.drain();
     const wanted = into.subarray(0, Math.max(0, Math.min(into.length, this.capacity - offset)));
     const held = Math.max(0, Math.min(wanted.length, this.#head.length - offset));
     if (held > 0) wanted.set(this.#head.subarray(offset, offset + held));
@@ -195,18 +179,13 @@ export class BlockDeviceTarget implements Owned<Target> {
   }
 
   async *readBack(size: number): AsyncGenerator<ReadPiece> {
-    this.#writer.drain();
     const head = this.#head.subarray(0, size);
     yield { offset: 0, length: head.length, bytes: head };
     yield* this.#readRange([head.length, size]);
   }
 
-  nextData(offset: number): number {
-    return offset;
-  }
-
   async resize(size: number): Promise<void> {
-    await this.#storage.drain();
+    await this.writer.call("drain");
     this.#fits(size);
     this.#end = alignUp(size, this.sectorSize);
     if (this.#leftover.earlierEnd <= this.#end) return;
@@ -215,20 +194,14 @@ export class BlockDeviceTarget implements Owned<Target> {
     await this.zeros.sync();
   }
 
-  async flush(verifies = false): Promise<void> {
-    if (this.#earlyFlush !== undefined) await this.thread.pendingWrites.track(this.#earlyFlush.close());
-    await this.#storage.flush();
-    this.writer.ownership?.isDirty.fill(0);
+  flush(verifies = false): Promise<void> {
     this.#isVerifying ||= verifies;
-    if (verifies) dropCache(this.#fd, this.name, this.#options.kernel, this.warnings);
+    return this.#flusher.flush(verifies);
   }
 
   commit(): void {
-    clearInterval(this.#stallTimer);
     const head = this.#head.subarray(0, Math.max(this.#end, this.#leftover.earlierEnd));
-    this.#writer.drain();
-    void this.#storage.close();
-    this.#writer.close();
+    void this.writer.close();
     this.#discardCheckpoint();
     this.#firstMib.commit(head, () => this.warnings.add(...this.#oldBackup.settle(head, this.#end)));
     if (this.#isVerifying) this.#verifyHead(head);
@@ -243,11 +216,9 @@ export class BlockDeviceTarget implements Owned<Target> {
   abort(): void {
     if (!this.#open) return;
     this.#open = false;
-    this.#earlyFlush?.stop();
-    clearInterval(this.#stallTimer);
+    this.#flusher.stop();
     this.zeros.close();
-    void this.#storage.close();
-    this.#writer.close();
+    void this.writer.close();
     try {
       if (this.#end > 0) this.#giveUp();
     } catch {
@@ -274,7 +245,7 @@ export class BlockDeviceTarget implements Owned<Target> {
   #recordWrite(end: number): void {
     if (!this.#leftover.reach(Math.min(end, this.capacity))) return;
     // A later write repeats any error.
-    this.#storage.recordLeftover(this.#leftover.end).catch(() => undefined);
+    this.writer.call("recordLeftover", this.#leftover.end).catch(() => undefined);
   }
 
   #putRecord(offset: number): void {
@@ -290,15 +261,15 @@ export class BlockDeviceTarget implements Owned<Target> {
   }
 
   #openZeroing(preallocate: boolean): DeviceZeroing {
-    const [storage, { unwrittenIsZero }] = [this.#storage, this.#options];
+    const [writer, { unwrittenIsZero }] = [this.writer, this.#options];
     const find = dataFinder(this.#fd, this.sectorSize);
     async function* findData(ranges: readonly Range[]): AsyncIterable<CheckedPiece> {
-      await storage.drain();
+      await writer.call("drain");
       yield* find(ranges);
     }
     return new DeviceZeroing({
-      command: (range, mayAllocate) => storage.zeroByCommand(range, mayAllocate),
-      write: (range) => storage.writeZeros(range),
+      command: (range, mayAllocate) => writer.call("zero", range, mayAllocate),
+      write: (range) => writer.writeZeros(range),
       findData: unwrittenIsZero && !preallocate ? findData : undefined,
     });
   }
@@ -315,7 +286,6 @@ export class BlockDeviceTarget implements Owned<Target> {
 
   async *#zeroAhead(range: Range): AsyncGenerator<Range> {
     // The commands are timed, and the wait for the thread's start or its jobs would make the device seem slow.
-    this.thread.expect(range[1] - range[0]);
     await this.thread.idle();
     yield* this.#zeroing.ahead(range);
   }
@@ -324,7 +294,7 @@ export class BlockDeviceTarget implements Owned<Target> {
   async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep> {
     try {
       yield* this.#zeroing.clear(ranges);
-      if (ranges.length > 0) await this.#storage.drain();
+      if (ranges.length > 0) await this.writer.call("drain");
     } catch (error) {
       if (!(error instanceof TargetError) || error.advice === undefined) throw error;
       throw amended(error, { remedy: [error.advice, adviceToKeepThin(this.#options)] });
@@ -340,7 +310,7 @@ export class BlockDeviceTarget implements Owned<Target> {
 
   /** Verifies the first MiB on the device itself. Earlier verification read it from the copy in memory. */
   #verifyHead(head: Uint8Array): void {
-    dropCache(this.#fd, this.name, this.#options.kernel, this.warnings);
+    this.#flusher.dropCache();
     const stored = this.#reader.bytesAt(0, head.length);
     if (Buffer.compare(stored, head) === 0) return;
     const offset = head.findIndex((byte, at) => byte !== stored[at]);
@@ -359,7 +329,7 @@ export class BlockDeviceTarget implements Owned<Target> {
   }
 
   #zeroTail(): void {
-    this.#unheld.zeroes(...this.#tail);
+    writeZeros(this.#unheld, ...this.#tail);
   }
 
   #fits(size: number): void {

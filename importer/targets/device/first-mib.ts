@@ -15,7 +15,7 @@
 import fs from "node:fs";
 import { isZero } from "../../../formats/helpers/bytes.ts";
 import { TargetError, targetCall } from "../../errors.ts";
-import type { PositionedWriter } from "../positioned-writer.ts";
+import type { SectorWriter } from "../writer/sector-writer.ts";
 import { takenOver } from "../taken-over.ts";
 import { RECORD_BEHIND_MARK, type Leftover } from "./leftover.ts";
 import { readStored, requireMark, waitForEarlierRun, type Ownership } from "./ownership.ts";
@@ -32,7 +32,7 @@ export class FirstMib {
   hasBegun = false;
   readonly #fd: number;
   readonly #length: number;
-  readonly #writer: PositionedWriter;
+  readonly #writer: SectorWriter;
   readonly #ownership: Ownership;
   readonly #leftover: Leftover;
   readonly #atOpen: Buffer;
@@ -40,7 +40,7 @@ export class FirstMib {
   #isChanging = false;
   #committedSector: Uint8Array | undefined;
 
-  constructor(fd: number, length: number, writer: PositionedWriter, ownership: Ownership, leftover: Leftover) {
+  constructor(fd: number, length: number, writer: SectorWriter, ownership: Ownership, leftover: Leftover) {
     this.#leftover = leftover;
     this.#fd = fd;
     this.#length = length;
@@ -135,7 +135,7 @@ export class FirstMib {
       if (isMarkedBy(sector, run)) requireMark(this.#ownership);
     } catch (error) {
       // If not even the first mark has arrived and nothing else has changed, no other run was here.
-      if (seenAt[0] !== 0 || !readStored(this.#ownership, this.#length).equals(this.#atOpen)) throw error;
+      if (seenAt !== 0 || !readStored(this.#ownership, this.#length).equals(this.#atOpen)) throw error;
       const remedy = "Check or replace the storage.";
       const message = `${name} drops writes: it is unchanged after a write and a flush`;
       throw new TargetError("TARGET_IO", message, { remedy, context: { path: name } });

@@ -10,7 +10,7 @@
  * since. So SUMS has, in Base64, a little-endian CRC of what was written to each region of REGION bytes, and only a region
  * that still matches is zeroed.
  */
-import { alignDown, alignUp, isZero, MIB } from "../../../formats/helpers/bytes.ts";
+import { alignUp, isZero, MIB } from "../../../formats/helpers/bytes.ts";
 import { crcShare } from "../../../formats/helpers/crc-polynomial.ts";
 import type { ReadPiece } from "../../io/range-reader.ts";
 import type { Range } from "../range-set.ts";
@@ -34,35 +34,31 @@ export interface LeftoverRecord {
   readonly sums?: Int32Array;
 }
 
-/** Plain data that can be sent to a thread. */
+/** Plain data that can be sent to the writer, which alone changes it while it runs. */
 export interface WrittenSums {
   readonly region: number;
-  /** Of this run's writes, shared by all threads. */
+  /** Of this run's writes. */
   readonly own: Int32Array;
   readonly earlier: Int32Array | undefined;
-  /** Shared by all threads: where the summed data ends, how much of it there is, and at how much the next record is due. */
-  readonly counts: BigInt64Array;
+  /** One number: where the summed data ends. */
+  readonly end: Float64Array;
 }
 
-const [END, TOTAL, DUE] = [0, 1, 2];
-
-/** @returns whether the record is due */
-export function addWritten({ region, own, counts }: WrittenSums, bytes: Uint8Array, offset: number): boolean {
+/** @returns whether the sums may have changed */
+export function addWritten({ region, own, end: summedEnd }: WrittenSums, bytes: Uint8Array, offset: number): boolean {
   const end = Math.min(offset + bytes.length, REGIONS * region);
   if (end <= SUMMED_FROM || isZero(bytes)) return false;
-  for (let at = Math.max(offset, SUMMED_FROM); at < end;) {
-    const next = Math.min(end, alignDown(at, region) + region);
-    Atomics.xor(own, Math.floor(at / region), crcShare(bytes.subarray(at - offset, next - offset), at));
-    at = next;
+  for (let at = Math.max(offset, SUMMED_FROM), next; at < end; at = next) {
+    const index = Math.floor(at / region);
+    next = Math.min(end, (index + 1) * region);
+    own[index] = (own[index] ?? 0) ^ crcShare(bytes.subarray(at - offset, next - offset), at);
   }
-  for (let seen = 0n; seen < end;) seen = Atomics.compareExchange(counts, END, seen, BigInt(end));
-  const total = Number(Atomics.add(counts, TOTAL, BigInt(bytes.length))) + bytes.length;
-  if (total < Atomics.load(counts, DUE)) return false;
-  Atomics.store(counts, DUE, BigInt(Math.ceil(nextDue(total))));
+  summedEnd[0] = Math.max(summedEnd[0] ?? 0, end);
   return true;
 }
 
-function nextDue(recorded: number): number {
+/** After a record of so many bytes, at how many the next one is due. */
+export function nextDue(recorded: number): number {
   return recorded + Math.max(MIB, recorded * MAX_LAG);
 }
 
@@ -70,8 +66,7 @@ function nextDue(recorded: number): number {
 export function leftoverRecord(end: number, written?: WrittenSums): Buffer {
   const sums = written?.own.map((sum, index) => sum || (written.earlier?.[index] ?? 0));
   const proof = sums === undefined ? "" : ` ${written?.region} ${Buffer.from(sums.buffer).toString("base64")}`;
-  const bytes = written === undefined ? end : Atomics.load(written.counts, END);
-  return Buffer.concat([Buffer.from(`decant-wrote ${bytes}${proof}\n`)], RECORD_LENGTH);
+  return Buffer.concat([Buffer.from(`decant-wrote ${written?.end[0] ?? end}${proof}\n`)], RECORD_LENGTH);
 }
 
 /** @param start the device's first bytes @returns undefined unless exactly a record is at that offset */
@@ -103,9 +98,8 @@ export class Leftover {
     // An enlarged device keeps its regions, so that the earlier sums hold.
     const region = earlier?.region ?? alignUp(Math.ceil(capacity / REGIONS), MIB);
     const own = new Int32Array(new SharedArrayBuffer(REGIONS * Int32Array.BYTES_PER_ELEMENT));
-    const counts = new BigInt64Array(new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT));
-    counts[END] = BigInt(Math.max(this.earlierEnd, SUMMED_FROM));
-    this.sums = isOwnVolume ? undefined : { region, own, earlier: earlier?.sums, counts };
+    const end = new Float64Array(new SharedArrayBuffer(8)).fill(Math.max(this.earlierEnd, SUMMED_FROM));
+    this.sums = isOwnVolume ? undefined : { region, own, earlier: earlier?.sums, end };
   }
 
   /** How far this run or an earlier one has written; 0 if an abort leaves nothing of that. */

@@ -3,7 +3,7 @@
  * the old table.
  */
 import type { Warning } from "../../../formats/disk-format.ts";
-import type { PositionedWriter } from "../positioned-writer.ts";
+import { writeZeros, type SectorWriter } from "../writer/sector-writer.ts";
 import { BOOT_AREA } from "../target.ts";
 import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE } from "./device-partitions.ts";
 import type { DeviceReader } from "./read-back.ts";
@@ -11,12 +11,12 @@ import type { DeviceReader } from "./read-back.ts";
 export class OldBackupGpt {
   readonly #capacity: number;
   readonly #reader: DeviceReader;
-  readonly #writer: PositionedWriter;
+  readonly #writer: SectorWriter;
   /** The header, once it has been zeroed. */
   #sector: Uint8Array | undefined;
 
   /** @param earlier that of an aborted attempt on this device, which may have zeroed the header already */
-  constructor(capacity: number, reader: DeviceReader, writer: PositionedWriter, earlier: OldBackupGpt | undefined) {
+  constructor(capacity: number, reader: DeviceReader, writer: SectorWriter, earlier: OldBackupGpt | undefined) {
     this.#capacity = capacity;
     this.#reader = reader;
     this.#writer = writer;
@@ -28,7 +28,7 @@ export class OldBackupGpt {
     const sector = findBackupGpt(this.#reader.bytesAt(start, this.#capacity - start), this.#capacity);
     if (sector === undefined) return;
     this.#sector = sector;
-    this.#writer.zeroes(this.#capacity - sector.length, sector.length);
+    writeZeros(this.#writer, this.#capacity - sector.length, sector.length);
   }
 
   /**

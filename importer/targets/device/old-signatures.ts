@@ -7,7 +7,7 @@
  */
 import { alignDown, hasMagic, KIB, MIB, SECTOR } from "../../../formats/helpers/bytes.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
-import type { Target } from "../target.ts";
+import type { BareTarget } from "../target.ts";
 
 /** How much of the device's end is searched. It reaches the signature farthest from the end, that of Promise RAID. */
 const TAIL_LENGTH = 2 * MIB;
@@ -50,7 +50,7 @@ const SIGNATURES: readonly Signature[] = [
 ];
 
 /** The names of the signatures from the offset `from` on. @throws TargetError TARGET_IO */
-export function signaturesAtEnd(target: Target, from: number): string[] {
+export function signaturesAtEnd(target: BareTarget, from: number): string[] {
   const { capacity = 0 } = target;
   const start = Math.max(from, capacity - TAIL_LENGTH);
   if (start >= capacity) return [];
@@ -62,7 +62,7 @@ export function signaturesAtEnd(target: Target, from: number): string[] {
 }
 
 /** @throws TargetError TARGET_IO */
-export function oldSignatureWarnings(target: Target, diskSize: number): Warning[] {
+export function oldSignatureWarnings(target: BareTarget, diskSize: number): Warning[] {
   const { name } = target;
   return signaturesAtEnd(target, diskSize).map((signature) => ({
     code: "OLD_SIGNATURE_KEPT",

@@ -10,14 +10,14 @@ import { BlockDeviceTarget } from "./block-device.ts";
 import type { BlockDeviceOptions } from "./device-options.ts";
 import { deviceUse, type DeviceUse } from "../../system/device-use.ts";
 import { lockTarget } from "../target-locks.ts";
-import type { Owned, Target } from "../target.ts";
+import type { BareTarget, Owned } from "../target.ts";
 import { poolZeroesChunks } from "./thin-pool.ts";
 import { Warnings } from "../../warnings.ts";
 
 const { O_DIRECT, O_EXCL, O_RDWR } = fs.constants;
 
 /** @throws TargetError TARGET_BUSY (mounted, held by another device, or open in QEMU), TARGET_DENIED, TARGET_IO */
-export function openBlockDevice(name: string, options: BlockDeviceOptions): Owned<Target> {
+export function openBlockDevice(name: string, options: BlockDeviceOptions): Owned<BareTarget> {
   const warnings = new Warnings();
   const { rdev } = fs.statSync(osPath(name));
   const use = deviceUse(rdev);

@@ -3,7 +3,6 @@
  * shared volume. That is detected, but not prevented: writes that the kernel has already accepted still arrive.
  */
 import fs from "node:fs";
-import { promisify } from "node:util";
 import { targetCall } from "../../errors.ts";
 import { alignedBuffer, canAlignBuffers } from "../../system/direct-io.ts";
 import { PAGE } from "../../system/page-aligned.ts";
@@ -16,10 +15,8 @@ export interface Ownership {
   readonly path: string;
   readonly sectorSize: number;
   readonly run: string;
-  /** Shared by all threads: when the mark was last seen, in ms since the epoch, or 0 before it is written. */
-  readonly seenAt: Float64Array;
-  /** Shared by all threads: 1 if data has been written since the last flush. */
-  readonly isDirty: Uint8Array;
+  /** When this thread last saw the mark, in ms since the epoch, or 0 before it is written. */
+  seenAt: number;
 }
 
 /**
@@ -27,13 +24,11 @@ export interface Ownership {
  * fragmented image can take a quarter longer.
  */
 const RECHECK_MS = 500;
-const POLL_MS = 250;
 
 export function newOwnership(name: string, fd: number, sectorSize: number): Ownership {
   // The descriptor's path is preferred, because the name may be reassigned.
   const path = [`/proc/self/fd/${fd}`].find((link) => fs.existsSync(link)) ?? name;
-  const seenAt = new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT));
-  return { name, path, sectorSize, run: newRunId(), seenAt, isDirty: new Uint8Array(new SharedArrayBuffer(1)) };
+  return { name, path, sectorSize, run: newRunId(), seenAt: 0 };
 }
 
 /** Reads the device's start past the page cache, which does not show other nodes' writes. @throws TargetError */
@@ -57,7 +52,7 @@ export function requireMark(ownership: Ownership): void {
       ownership.name,
       " The last writes of this run may have damaged the other disk, so check it with decant compare, as docs/tasks/check.md shows.",
     );
-  ownership.seenAt[0] = Date.now();
+  ownership.seenAt = Date.now();
 }
 
 /** Gives a run whose mark was just replaced the time to notice that, and to end its writes. @throws TargetError */
@@ -67,23 +62,11 @@ export function waitForEarlierRun(ownership: Ownership): void {
 }
 
 /** Cheap enough to call before every write, so that a run that wakes from a stall writes nothing more. */
-export function recheckMark(ownership: Ownership | undefined): void {
-  const seenAt = ownership?.seenAt[0] ?? 0;
-  if (ownership !== undefined && seenAt > 0 && Math.abs(Date.now() - seenAt) > RECHECK_MS) requireMark(ownership);
+export function recheckMark(ownership: Ownership): void {
+  if (isStalled(ownership)) requireMark(ownership);
 }
 
-/**
- * Flushes once whenever the writes stall. The kernel would keep their dirty pages for half a minute, and then write them
- * over the disk of a run that has taken over meanwhile.
- */
-export function flushWhenStalled({ path, seenAt, isDirty }: Ownership): NodeJS.Timeout {
-  const flush = async (): Promise<void> => {
-    if (isDirty[0] === 0 || Date.now() - (seenAt[0] ?? 0) < RECHECK_MS + POLL_MS) return;
-    isDirty.fill(0);
-    // Opened at once, because the path means another file after the target is closed.
-    const fd = fs.openSync(path, "r");
-    await promisify(fs.fdatasync)(fd).finally(() => fs.closeSync(fd));
-  };
-  // The kernel reports a lost write to each descriptor, so the target's own flush still fails.
-  return setInterval(() => void flush().catch(() => undefined), POLL_MS).unref();
+/** Whether the mark has not been seen for longer than writes allow, and for `moreMs` beyond that. */
+export function isStalled({ seenAt }: Ownership, moreMs = 0): boolean {
+  return seenAt > 0 && Math.abs(Date.now() - seenAt) > RECHECK_MS + moreMs;
 }

@@ -8,13 +8,13 @@ import { advise } from "../../../formats/remedy.ts";
 import { UsageError } from "../../errors.ts";
 import { OPTION } from "../../options.ts";
 import { blkidType } from "../../system/blkid.ts";
-import { BOOT_AREA, type Target } from "../target.ts";
+import { BOOT_AREA, type BareTarget } from "../target.ts";
 import { signaturesAtEnd } from "./old-signatures.ts";
 import { readStored } from "./ownership.ts";
 import { isUnused, markOf } from "./partial-mark.ts";
 
 /** @throws UsageError if the device shows a signature. Other old bytes are what a new volume may have. */
-export function refuseUsedDevice(device: Target): void {
+export function refuseUsedDevice(device: BareTarget): void {
   const { name, capacity = 0 } = device;
   const found = signatureOf(device, readStored({ name, path: name }, alignDown(Math.min(BOOT_AREA, capacity), SECTOR)));
   if (found === undefined) return;
@@ -24,7 +24,7 @@ export function refuseUsedDevice(device: Target): void {
   });
 }
 
-function signatureOf(device: Target, head: Uint8Array): string | undefined {
+function signatureOf(device: BareTarget, head: Uint8Array): string | undefined {
   if (markOf(head) !== undefined && isUnused(head)) return undefined;
   // oVirt and Proxmox VE keep images on logical volumes.
   const { name: format } = detectFormat(head, undefined);

@@ -2,8 +2,7 @@
  * A file as a target. It is written under a hidden name and renamed at commit, so a file that it replaces stays until
  * then. It starts as one hole, so zeros are written only for preallocation.
  *
- * With O_DIRECT the file is written in 4096-byte blocks and may temporarily be longer than the disk; `resize` and
- * `commit` truncate it.
+ * With O_DIRECT the file is written in 4096-byte blocks and may temporarily be longer than the disk; `resize` truncates it.
  */
 import fs from "node:fs";
 import { GIB, isZero, MIB } from "../../../formats/helpers/bytes.ts";
@@ -18,14 +17,14 @@ import { tuningOf } from "../../system/tuning.ts";
 import type { Warnings } from "../../warnings.ts";
 import { CheckpointStore, removeCheckpoint } from "../checkpoint-store.ts";
 import { CommandPace } from "../command-pace.ts";
-import { startEarlyFlush, type EarlyFlush } from "../early-flush.ts";
-import { dropCache } from "../page-cache.ts";
-import { PositionedWriter, writerSpec, type WriterSpec } from "../positioned-writer.ts";
+import { Flusher } from "../flusher.ts";
 import type { Range } from "../range-set.ts";
-import { Storage } from "../storage-calls.ts";
 import { takenOver } from "../taken-over.ts";
-import { readTarget } from "../target-reader.ts";
-import type { Owned, Preallocation, Target, WritePlan } from "../target.ts";
+import { readSparsely } from "../target-reader.ts";
+import type { BareTarget, Owned, Preallocation, Target, WritePlan } from "../target.ts";
+import { creating, type FileSpec, type FileStorage } from "../writer/file-storage.ts";
+import { nextDataIn, SectorWriter } from "../writer/sector-writer.ts";
+import { WriterHandle } from "../writer/writer-handle.ts";
 import { ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
 import { chooseAttributes, hasOptionalHint, reportUnmet, type FileAttributes } from "./attributes.ts";
 import { checkpointPath, hasCheckpoint, leadsTo, type OpenFile } from "./partial-file.ts";
@@ -33,7 +32,7 @@ import { Preallocator } from "./preallocator.ts";
 import { Publisher, type PublishOptions } from "./publisher.ts";
 import { writeRecord } from "./record.ts";
 
-export interface FileOptions extends FileAttributes, PublishOptions, Pick<WriterSpec, "unflushedBytes"> {
+export interface FileOptions extends FileAttributes, PublishOptions, Pick<FileSpec, "unflushedBytes"> {
   readonly preallocate: Preallocation;
   readonly direct: boolean;
   /** Keep a checkpoint beside the partial file, and resume from an existing checkpoint. */
@@ -43,13 +42,13 @@ export interface FileOptions extends FileAttributes, PublishOptions, Pick<Writer
 /** The block size of O_DIRECT writes. No disk has larger sectors. */
 const DIRECT_BLOCK = 4096;
 
-export class FileTarget implements Owned<Target> {
+export class FileTarget implements Owned<BareTarget> {
   readonly kind = "file";
   readonly name: string;
   readonly sectorSize = 1;
   readonly capacity = undefined;
   readonly keepsData = true;
-  readonly writer: WriterSpec;
+  readonly writer: WriterHandle<FileStorage>;
   readonly warnings: Warnings;
   readonly checkpoints: CheckpointStore | undefined;
   readonly publisher: Publisher;
@@ -59,24 +58,22 @@ export class FileTarget implements Owned<Target> {
     startsZeroed: () => this.#space.startsZeroed && this.checkpoints?.isRestored !== true,
     clear: (ranges) => this.#clear(ranges),
     isSlow: () => !this.#space.startsZeroed || this.#hidesHoles,
-    drain: () => this.#storage.drain(),
+    drain: () => this.writer.call("drain"),
   });
   readonly #finalPath: string;
   readonly #partial: string;
   readonly #options: FileOptions;
   readonly #fd: number;
-  readonly #writer: PositionedWriter;
-  readonly #storage: Storage;
+  readonly #spec: FileSpec;
   readonly #space: Preallocator;
   readonly #pace = new CommandPace();
-  #earlyFlush: EarlyFlush | undefined;
+  readonly #flusher: Flusher;
   #hasOptionalHint = false;
   /** Whether the partial file of an earlier run shows no holes, as on sshfs or NFS 3. */
   #hidesHoles = false;
   #holeBuffer: Buffer | undefined;
   /** The length that `reach` has given the file, which `resize` cuts. */
   #extendedTo = 0;
-  #size: number | undefined;
   #open = true;
 
   constructor(file: OpenFile, options: FileOptions, warnings: Warnings) {
@@ -89,13 +86,10 @@ export class FileTarget implements Owned<Target> {
     this.#fd = fd;
     const { direct, kernel, unflushedBytes } = options;
     const sectorSize = direct ? DIRECT_BLOCK : 1;
-    const place = { fd, name, sectorSize, capacity: undefined, direct, heldHead: undefined, unflushedBytes };
-    // ext4 starts to write a file as it replaces another, but only if some of its blocks are not allocated yet.
-    const mayAllocate = unflushedBytes !== undefined && !fs.existsSync(osPath(finalPath));
-    this.writer = writerSpec({ ...place, mayAllocate }, kernel);
-    this.#writer = new PositionedWriter(this.writer);
-    this.#storage = new Storage(this.thread, this.writer, kernel);
-    this.#space = new Preallocator(file, options.preallocate, this.#storage, warnings);
+    this.#spec = { kind: "file", fd, name, sectorSize, direct, unflushedBytes, kernelCalls: kernel !== undefined };
+    this.writer = new WriterHandle(this.thread, this.#spec, kernel);
+    this.#flusher = new Flusher(this, this.#spec, kernel);
+    this.#space = new Preallocator(file, options.preallocate, this.writer, warnings);
     this.publisher = new Publisher(file, options, warnings);
     if (options.resume !== true) return;
     const { ino, birthtimeNs, size } = fs.fstatSync(fd, { bigint: true });
@@ -135,14 +129,19 @@ export class FileTarget implements Owned<Target> {
     }
     this.#hasOptionalHint = hasOptionalHint(file, this.#options);
     reportUnmet(file, this.#options);
-    // Not on the writer thread, so that the source is already read while that thread starts.
+    // Not on the target's thread, so that the source is already read while that thread starts.
     if (virtualSize !== undefined)
       targetCall(creating(virtualSize), this.name, () => fs.ftruncateSync(this.#fd, virtualSize));
-    this.#size = virtualSize;
+    // ext4 starts to write a file as it replaces another, but only if some of its blocks are not allocated yet.
+    const isUnflushed = this.#spec.unflushedBytes !== undefined;
+    const isNew = isUnflushed && !fs.existsSync(osPath(this.#finalPath));
+    if (isNew && plan.isAscending && virtualSize !== undefined && tuningOf(this.#spec).allocatesFirst)
+      this.writer.spec = { storage: { ...this.#spec, allocatesFirst: true } };
+    if (this.#options.preallocate !== "off") this.thread.expect(virtualSize ?? Infinity);
     // A stream's size is known only at its end, so reserve one byte for now. That shows whether fallocate works, or
     // whether the file has to be preallocated by writing zeros.
     await this.#space.reserve(virtualSize ?? 1);
-    if (this.#open) this.#earlyFlush = startEarlyFlush(this.writer, this.checkpoints, plan);
+    if (this.#open && !isUnflushed) this.#flusher.start(plan);
   }
 
   reach(size: number): void {
@@ -150,15 +149,10 @@ export class FileTarget implements Owned<Target> {
     // The steps are long, because each one waits for the file's writeback.
     this.#extendedTo = 2 * size + GIB;
     // A later call repeats any error.
-    if (tuningOf(this.writer).extendsFirst) this.#storage.extend(this.#extendedTo).catch(() => undefined);
-  }
-
-  writeAt(bytes: Uint8Array, offset: number): Promise<void> {
-    return this.#storage.write(bytes, offset);
+    if (tuningOf(this.#spec).extendsFirst) this.writer.call("extend", this.#extendedTo).catch(() => undefined);
   }
 
   readAt(into: Uint8Array, offset: number): number {
-    this.#writer.drain();
     try {
       if (!this.#options.direct) return readFully(this.#fd, into, offset);
       this.requireOwn();
@@ -170,7 +164,7 @@ export class FileTarget implements Owned<Target> {
         // On SMB the file's lock is mandatory, so the new descriptor gets EACCES. Fall back to the O_DIRECT descriptor
         // that holds the lock, which is slower because it has no readahead.
         if (errnoName(error) !== "EACCES") throw error;
-        return this.#writer.readDirect(into, offset);
+        return new SectorWriter(this.#spec).read(into, offset);
       } finally {
         fs.closeSync(fd);
       }
@@ -180,31 +174,22 @@ export class FileTarget implements Owned<Target> {
   }
 
   nextData(offset: number): number {
-    this.#writer.drain();
-    const next = this.#options.kernel?.seek(this.#fd, "data", offset);
-    if (next === "ENXIO") return Infinity;
-    return typeof next === "number" ? next : offset;
+    return nextDataIn(this.#fd, offset, this.#options.kernel);
   }
 
   async resize(size: number): Promise<void> {
-    await this.#storage.setLength(size, creating(size));
-    this.#size = size;
+    await this.writer.call("resize", size);
     await this.#space.reserve(size);
   }
 
-  async flush(verifies = false): Promise<void> {
-    if (this.#earlyFlush !== undefined) await this.thread.pendingWrites.track(this.#earlyFlush.close());
-    await this.#storage.flush();
-    if (verifies) dropCache(this.#fd, this.name, this.#options.kernel, this.warnings);
+  flush(verifies = false): Promise<void> {
+    return this.#flusher.flush(verifies);
   }
 
   commit(): void {
-    this.#writer.drain();
-    void this.#storage.close();
-    this.#writer.close();
-    const flushes = this.writer.unflushedBytes === undefined;
+    void this.writer.close();
+    const flushes = this.#spec.unflushedBytes === undefined;
     targetCall("finish", this.name, () => {
-      if (this.#size !== undefined) fs.ftruncateSync(this.#fd, this.#size);
       const { record, kernel } = this.#options;
       if (record !== undefined) writeRecord(this.#fd, record.content(), kernel);
       this.publisher.adopt();
@@ -222,10 +207,9 @@ export class FileTarget implements Owned<Target> {
   abort(): void {
     if (!this.#open) return;
     this.#open = false;
-    this.#earlyFlush?.stop();
+    this.#flusher.stop();
     this.zeros.close();
-    void this.#storage.close();
-    this.#writer.close();
+    void this.writer.close();
     try {
       this.publisher.unlockReplaced();
       const isKept = this.publisher.mayBeOnlyCopy || hasCheckpoint(this.#finalPath);
@@ -244,14 +228,14 @@ export class FileTarget implements Owned<Target> {
 
   async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep, void> {
     for (const range of ranges)
-      yield* this.#space.startsZeroed ? this.#clearData(range) : this.#storage.writeZeros(range);
+      yield* this.#space.startsZeroed ? this.#clearData(range) : this.writer.writeZeros(range);
   }
 
   async *#clearData(range: Range): AsyncGenerator<ZeroStep, void> {
     let [reached] = range;
     const punches = this.#options.preallocate === "off" && this.#options.resume !== true;
     for await (const [start, end] of punches
-      ? this.#pace.run(range, (piece) => this.#storage.zeroByCommand(piece))
+      ? this.#pace.run(range, (piece) => this.writer.call("zero", piece, true))
       : []) {
       reached = end;
       yield ["cleared", end - start];
@@ -259,8 +243,9 @@ export class FileTarget implements Owned<Target> {
     // The range may hold data from an earlier run or from the image below an overlay. Overwrite only its non-zero
     // pieces, so that the file keeps its holes and preallocated space.
     this.#holeBuffer ??= Buffer.alloc(MIB);
-    for (const piece of readTarget(this, range[1], reached, this.#holeBuffer)) {
-      if (piece.bytes !== undefined && !isZero(piece.bytes)) await this.writeAt(piece.bytes.fill(0), piece.offset);
+    if (reached < range[1] && this.#spec.direct) await this.writer.call("drain");
+    for await (const piece of readSparsely(this, reached, range[1], this.#holeBuffer)) {
+      if (piece.bytes !== undefined && !isZero(piece.bytes)) await this.writer.write(piece.bytes.fill(0), piece.offset);
       yield ["cleared", piece.length];
     }
   }
@@ -268,12 +253,8 @@ export class FileTarget implements Owned<Target> {
   /** NFS and FUSE may report a lost write only at a close, and that must come before the old file is replaced. */
   #settle(flushes: boolean): void {
     const { kernel } = this.#options;
-    if (flushes || (kernel === undefined && tuningOf(this.writer).flushesEarly !== true)) fs.fsyncSync(this.#fd);
+    if (flushes || (kernel === undefined && tuningOf(this.#spec).flushesEarly !== true)) fs.fsyncSync(this.#fd);
     const errno = kernel?.closeDuplicate(this.#fd);
     if (errno !== undefined) throw kernelError(errno, "close");
   }
-}
-
-function creating(size: number): string {
-  return `create a disk of ${size} bytes in`;
 }

@@ -8,7 +8,7 @@ import { canUseDirectIo } from "../../system/direct-io.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { Warnings } from "../../warnings.ts";
 import { removeCheckpoint } from "../checkpoint-store.ts";
-import type { Owned, Target } from "../target.ts";
+import type { BareTarget, Owned } from "../target.ts";
 import { refuseIrreplaceable } from "./file-path-checks.ts";
 import { FileTarget, type FileOptions } from "./file.ts";
 import { checkpointPath, createPartial, hasCheckpoint, partialPath, reopenPartial } from "./partial-file.ts";
@@ -20,7 +20,7 @@ import { reserveRecord } from "./record.ts";
  * @param finalPath the absolute path that the disk gets at commit
  * @throws TargetError TARGET_BUSY, TARGET_DENIED, TARGET_NO_SPACE
  */
-export function openFileTarget(name: string, finalPath: string, options: FileOptions): Owned<Target> {
+export function openFileTarget(name: string, finalPath: string, options: FileOptions): Owned<BareTarget> {
   const warnings = new Warnings();
   const partial = partialPath(finalPath);
   const direct = options.direct && canUseDirectIo(warnings);

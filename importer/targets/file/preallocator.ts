@@ -9,8 +9,9 @@ import { OPTION } from "../../options.ts";
 import { filesystemAt } from "../../system/filesystem.ts";
 import { isUnsupported, kernelError } from "../../system/kernel.ts";
 import type { Warnings } from "../../warnings.ts";
-import type { Storage } from "../storage-calls.ts";
 import type { Preallocation } from "../target.ts";
+import type { FileStorage } from "../writer/file-storage.ts";
+import type { WriterHandle } from "../writer/writer-handle.ts";
 import type { OpenFile } from "./partial-file.ts";
 import { ignoresFallocate } from "./smb.ts";
 
@@ -19,14 +20,14 @@ export class Preallocator {
   startsZeroed: boolean;
   readonly #file: OpenFile;
   readonly #mode: Preallocation;
-  readonly #storage: Storage;
+  readonly #writer: WriterHandle<FileStorage>;
   readonly #warnings: Warnings;
   #reserved = 0;
 
-  constructor(file: OpenFile, mode: Preallocation, storage: Storage, warnings: Warnings) {
+  constructor(file: OpenFile, mode: Preallocation, writer: WriterHandle<FileStorage>, warnings: Warnings) {
     this.#file = file;
     this.#mode = mode;
-    this.#storage = storage;
+    this.#writer = writer;
     this.#warnings = warnings;
     this.startsZeroed = mode !== "full";
   }
@@ -38,7 +39,9 @@ export class Preallocator {
     const isProbe = this.#reserved === 0;
     this.#reserved = size;
     if (this.#mode === "full" || !this.startsZeroed) return;
-    const errno = ignoresFallocate(path.dirname(this.#file.finalPath)) ? "ENOSYS" : await this.#storage.allocate(size);
+    const errno = ignoresFallocate(path.dirname(this.#file.finalPath))
+      ? "ENOSYS"
+      : await this.#writer.call("allocate", size);
     if (errno === undefined) return;
     if (!isProbe || !isUnsupported(errno))
       throw toTargetError(kernelError(errno, "fallocate"), `preallocate ${size} bytes for`, this.#file.name);

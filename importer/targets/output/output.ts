@@ -8,12 +8,19 @@ import { DEFAULT_OUTPUT_FORMAT, outputFormats, type OutputFormatName } from "../
 import { advise, option, type Remedy } from "../../../formats/remedy.ts";
 import { TargetError, UsageError } from "../../errors.ts";
 import { OPTION } from "../../options.ts";
-import type { BlockSpec } from "../target.ts";
 
 export interface Output {
   readonly format: OutputFormat;
   readonly options: FormatOptions;
   readonly compression: Compression | undefined;
+}
+
+/** How threads compress a format's blocks, as plain data that can be sent to them. */
+export interface BlockSpec {
+  /** The index in the registry of output formats. */
+  readonly format: number;
+  readonly size: number;
+  readonly compression: Compression;
 }
 
 /** As in the library's options. */

@@ -55,7 +55,7 @@ export class VolumeReceiver {
     removeLeftovers(paths, { needed: this.#total });
     const fit = new CopyFit();
     const directory = kind === "block" ? undefined : openDirectoryTarget(paths.data, true, (text) => log.warn(text));
-    const owner = { signal, onNote: this.#warnings.announce };
+    const owner = { signal, onNote: this.#warnings.announce, expectedBytes: filesSize ?? 0 };
     const finish = async (...disks: Owned<Target>[]): Promise<void> => {
       if (filesSize !== undefined) await (this.#inUse = directory)?.unpack(this.#decode(wire), signal);
       commit(directory === undefined ? disks : [...disks, directory], signal);
@@ -102,8 +102,10 @@ async function writeDisk(stream: SparseDecoder, target: Target, size: number, si
     const count = await stream.readSparse(buffer, Infinity);
     if (count === 0 || stream.position > size) break;
     throwIfInterrupted(signal);
-    if (count > 0) await target.writeAt(buffer.subarray(0, count), offset);
-    else {
+    if (count > 0) {
+      zeros.remove(offset, count);
+      await target.writer.write(buffer.subarray(0, count), offset);
+    } else {
       zeros.add(offset, -count);
       await zeros.settle(signal);
     }

@@ -85,7 +85,7 @@ async function measure(worker: Worker, config: ImportRequest): Promise<number> {
       source,
       options: { ...options, checksum: undefined },
       targetName: NULL_TARGET,
-      openTarget: openNullTarget,
+      openTarget: () => openNullTarget(),
       policy,
       run: (running) => running.run(),
     });

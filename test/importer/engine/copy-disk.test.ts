@@ -10,7 +10,7 @@ import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
 import { JobPool } from "../../../importer/engine/threads/job-pool.ts";
 import { MAX_BATCH } from "../../../importer/engine/jobs/planner.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
-import { PositionedWriter } from "../../../importer/targets/positioned-writer.ts";
+import { SectorWriter } from "../../../importer/targets/writer/sector-writer.ts";
 import { openUnnamed } from "../../../importer/targets/temporary-file.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { openJobPool, withJobFiles } from "../../support/drivers/job-files.ts";
@@ -48,6 +48,7 @@ function copy(image: DiskImage, bytes: Uint8Array, threads: number): Promise<Buf
   return withJobFiles(bytes, { startsZeroed: false, target: Buffer.alloc(size, 0xee) }, async (places) => {
     const { file, spec, target } = places;
     const pool = openJobPool(spec, threads);
+    pool.expectDecoding();
     try {
       const zeroing = recordingTarget({ size });
       const { zeros } = zeroing;
@@ -124,7 +125,7 @@ describe("copyDisk", () => {
     const places = Array.from({ length: count }, (_, i) => ((i * 7) % count) * length);
     const image = fakeImage(bytes.length, () => places.map((place, i) => plainExtent(i * length, length, place)));
     writeInline(context);
-    const { mock } = context.mock.method(PositionedWriter.prototype, "write");
+    const { mock } = context.mock.method(SectorWriter.prototype, "write");
     const disk = await copy(image, bytes, 1);
     assert.ok(disk.equals(Buffer.concat(places.map((place) => bytes.subarray(place, place + length)))));
     assert.deepEqual(
@@ -149,10 +150,10 @@ describe("copyDisk", () => {
       const file = openLocalAccess({ fd, name: "sparse", size });
       const image = fakeImage(size, () => [plainExtent(0, size, 0)]);
       await withJobFiles(new Uint8Array(0), {}, async ({ spec }) => {
-        const pool = openJobPool({ ...spec, read: file.spec }, 1);
+        const pool = openJobPool(spec, 1);
         const target = recordingTarget({ startsZeroed: true });
         await copyDisk(image, file, diskOutlet(target, pool));
-        const { bytesRead, bytesWritten } = pool.totals();
+        const { bytesRead, bytesWritten } = pool.counters;
         await pool.close();
         assert.equal(bytesWritten, 8192);
         assert.ok(bytesRead <= 256 * KIB, `read ${bytesRead}`);

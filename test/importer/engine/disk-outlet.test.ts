@@ -5,16 +5,16 @@ import { openJobPool, withJobFiles } from "../../support/drivers/job-files.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";
 
 describe("diskOutlet", () => {
-  it("writes inline data at once, and merges zero ranges from extents and jobs", async () => {
+  it("writes inline data, and merges zero ranges from extents and jobs", async () => {
     const target = recordingTarget({ size: 4096 });
     const { zeros } = target;
     await withJobFiles(new Uint8Array(0), {}, async ({ spec }) => {
-      const pool = openJobPool(spec, 1);
+      const pool = openJobPool(spec, 1, {}, target.writer.put);
       const outlet = diskOutlet(target, pool);
       outlet.inline(Buffer.from("log"), 1000);
       outlet.zero(512, 100);
       outlet.jobDone({ zeroRanges: Float64Array.of(2048, 512, 612, 388) });
-      await outlet.settle();
+      await pool.drain();
       assert.deepEqual(target.calls, [["write", 1000, 3]]);
       await zeros.finish();
       assert.deepEqual(target.calls.slice(1), [

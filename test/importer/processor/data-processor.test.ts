@@ -150,9 +150,7 @@ describe("DataProcessor", () => {
   it("zeroes the grown tail on a target that does not start zeroed", async () => {
     for (const scenario of [{}, { source: () => streamSource(image) }]) {
       const target = recordingTarget({ size: disk.length + MIB });
-      const writes = { ...target, writer: undefined };
-      await runProcessor(image, { ...scenario, target: () => writes, options: { finalSize: () => disk.length + MIB } });
-      // This target has no writer, so only the zero calls are recorded.
+      await runProcessor(image, { ...scenario, target: () => target, options: { finalSize: () => disk.length + MIB } });
       const zeroed = target.calls.filter(([name]) => name === "zero");
       assert.ok(zeroed.some(([, offset, length]) => offset + length === disk.length + MIB));
       assert.ok(target.disk.subarray(disk.length).equals(Buffer.alloc(MIB)));

@@ -3,7 +3,7 @@ import { execSync } from "node:child_process";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { MIB } from "../../../formats/helpers/bytes.ts";
-import { JobExecutor } from "../../../importer/engine/jobs/executor.ts";
+import { JobDecoder } from "../../../importer/engine/jobs/job-decoder.ts";
 import { convert } from "../../../importer/index.ts";
 import { buildOva } from "../../support/builders/ova.ts";
 import { withNbdServer } from "../../support/servers/nbd-server.ts";
@@ -15,10 +15,10 @@ import { requireTools } from "../../support/tools.ts";
 async function assertHalfway(context, source: string, options = {}) {
   context.mock.timers.enable({ apis: ["setInterval"] });
   writeInline(context);
-  const run = Reflect.get(JobExecutor.prototype, "run");
-  context.mock.method(JobExecutor.prototype, "run", function (job) {
+  const run = Reflect.get(JobDecoder.prototype, "decode");
+  context.mock.method(JobDecoder.prototype, "decode", function (...args) {
     context.mock.timers.tick(100);
-    return run.call(this, job);
+    return run.apply(this, args);
   });
   const shares = [];
   await convert(source, "null:", {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Counters } from "../../../importer/engine/threads/counters.ts";
+import { newCounters } from "../../../importer/engine/jobs/counters.ts";
 import { Meter } from "../../../importer/processor/meter.ts";
 import { addUsage, stagesOf } from "../../../importer/processor/usage.ts";
 import { STDIN_PATH } from "../../../importer/sources/standard-input.ts";
@@ -11,8 +11,8 @@ function usageOf(path, pauses = {}) {
   const pending = { pauseMs: 0, allPausesMs: 0 };
   const meter = new Meter({ path, transferred: () => ({ bytes: 9, waitedMs: 50 }) }, openNullTarget().zeros, pending);
   Object.assign(pending, pauses);
-  const totals = { ...new Counters().totals(), readMs: 200, writeMs: 1000.06, compressMs: 600 };
-  meter.countJobs({ threads: 4, totals: () => totals });
+  const counters = { ...newCounters(), readMs: 200, writeMs: 400.06, compressMs: 600 };
+  meter.countJobs({ threads: 4, counters });
   return meter.usage();
 }
 
@@ -30,14 +30,14 @@ describe("the usage of a run", () => {
     assert.deepEqual([compressMs, writeMs], [600, 400.1]);
   });
 
-  it("averages the threads' times for the verdict", () => {
+  it("averages the threads' waits for the source, and takes the one writer's time in full", () => {
     const { sourceMs, targetMs } = usageOf("disk").times;
-    assert.deepEqual([sourceMs, Math.round(targetMs)], [100, 100]);
+    assert.deepEqual([sourceMs, Math.round(targetMs)], [100, 400]);
   });
 
   it("counts a pause that still lasts, and one that no job has timed", () => {
     const targetMs = (pauses) => Math.round(usageOf("disk", pauses).times.targetMs);
-    assert.deepEqual([{ pauseMs: 5000, allPausesMs: 5000 }, { allPausesMs: 9000 }].map(targetMs), [5100, 9000]);
+    assert.deepEqual([{ pauseMs: 5000, allPausesMs: 5000 }, { allPausesMs: 9000 }].map(targetMs), [5400, 9000]);
   });
 
   it("adds up over the layers of a chain", () => {

@@ -77,7 +77,7 @@ it("an abort unlocks a partial file that is still held open, as by a flush", { s
   withTemporaryFolder(async (folder) => {
     const target = openTarget(`${folder}/disk`, { resume: true });
     await using next = await fs.promises.open(`${folder}/.disk.decant-partial`);
-    using _ = spawn("sleep", ["60"], { stdio: [target.writer.fd, "ignore", "ignore"] });
+    using _ = spawn("sleep", ["60"], { stdio: [target.writer.spec.storage.fd, "ignore", "ignore"] });
     assert.equal(loadKernel().lock(next.fd), "EAGAIN");
     target.abort();
     assert.equal(loadKernel().lock(next.fd), undefined);

@@ -6,10 +6,9 @@ describe("null target", () => {
   it("accepts writes of any size and cannot be read", async () => {
     const target = openTarget("null:");
     assert.equal(target.kind, "null");
-    assert.equal(target.writer, undefined);
     assert.equal(target.zeros.startsZeroed, true);
     await target.begin(2 ** 50);
-    await target.writeAt(new Uint8Array(10), 2 ** 49);
+    await target.writer.write(new Uint8Array(10), 2 ** 49);
     target.zeros.add(0, 2 ** 49);
     await target.zeros.finish();
     assert.equal(target.zeros.writtenBytes, 0);

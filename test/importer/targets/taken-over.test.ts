@@ -27,7 +27,7 @@ async function written(name, fill, options) {
   const target = openTarget(name, options);
   target.checkpoints?.restore(["source"], SIZE);
   await target.begin(SIZE);
-  await target.writeAt(Buffer.alloc(SIZE, fill), 0);
+  await target.writer.write(Buffer.alloc(SIZE, fill), 0);
   return target;
 }
 
@@ -38,7 +38,7 @@ describe("a run whose directory a retry has recreated", () => {
         const first = await written(`${folder}/disk`, "a", options);
         recreate(folder);
         const second = await written(`${folder}/disk`, "b");
-        if (first.writer.direct) assert.throws(() => first.readAt(Buffer.alloc(1), 0), BUSY);
+        if (first.writer.spec.storage.direct) assert.throws(() => first.readAt(Buffer.alloc(1), 0), BUSY);
         assert.throws(() => first.commit(), BUSY);
         first.abort();
         assert.deepEqual(fs.readdirSync(folder), [".disk.decant-partial"]);

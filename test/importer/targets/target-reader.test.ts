@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { readTarget } from "../../../importer/targets/target-reader.ts";
+import { readBack } from "../../../importer/targets/target-reader.ts";
 import { assertSame } from "../../suites/target.ts";
 import { withFolder } from "../../support/system/loop-device.ts";
 import { requireHoles } from "../../support/system/capabilities.ts";
 
 const MIB = 1024 * 1024;
 
-describe("readTarget", () => {
+describe("readBack", () => {
   for (const kernelCalls of [true, false]) {
     it(`returns the whole disk in order (kernel calls: ${kernelCalls})`, { skip: requireHoles() }, async () => {
       await withFolder(async (folder) => {
@@ -21,12 +21,13 @@ describe("readTarget", () => {
           [3 * MIB + 5, 2 * MIB],
           [7 * MIB, 10],
         ] as const) {
-          await target.writeAt(expected.subarray(at, at + length).fill(at % 251), at);
+          await target.writer.write(expected.subarray(at, at + length).fill(at % 251), at);
         }
+        await target.resize(size);
         const seen = Buffer.alloc(size, 0xff);
         let offset = 0;
         let holes = 0;
-        for (const piece of readTarget(target, size)) {
+        for await (const piece of readBack(target, size)) {
           assert.equal(piece.offset, offset);
           assert.ok(piece.length > 0);
           if (piece.bytes === undefined) holes += piece.length;
@@ -47,7 +48,7 @@ describe("readTarget", () => {
     await withFolder(async (folder) => {
       const target = openTarget(path.join(folder, "disk.raw"), { kernelCalls: false });
       await target.begin(MIB);
-      assert.throws(() => [...readTarget(target, MIB + 1)], { code: "TARGET_IO" });
+      await assert.rejects(Array.fromAsync(readBack(target, MIB + 1)), { code: "TARGET_IO" });
       target.abort();
     });
   });

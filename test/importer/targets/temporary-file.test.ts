@@ -81,10 +81,10 @@ describe("TemporaryFile", () => {
       const file = new TemporaryFile(folder, thread);
       await file.write(Buffer.alloc(2 ** 20, "data"), 0);
       file.close();
-      assert.equal(fs.fstatSync(file.writer.fd).nlink, 0);
+      assert.equal(fs.fstatSync(file.spec.fd).nlink, 0);
       await thread.idle();
       await nextTurn();
-      assert.throws(() => fs.fstatSync(file.writer.fd), { code: "EBADF" });
+      assert.throws(() => fs.fstatSync(file.spec.fd), { code: "EBADF" });
     }));
 
   it("repeats an error that the kernel reports only once", async (context) => {

@@ -4,13 +4,14 @@
 import fs from "node:fs";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
 import { Thread } from "../../../importer/system/threads/thread.ts";
-import { JobPool, type PoolSpec } from "../../../importer/engine/threads/job-pool.ts";
+import { JobPool } from "../../../importer/engine/threads/job-pool.ts";
 import { ITEM_FIELDS, setItem, type Job } from "../../../importer/engine/jobs/job.ts";
 import type { DataExtent } from "../../../importer/engine/jobs/planner.ts";
 import { openLocalAccess, type LocalAccess, type RandomAccess } from "../../../importer/io/random-access.ts";
 import { openUnnamed } from "../../../importer/targets/temporary-file.ts";
-import type { WriterSpec } from "../../../importer/targets/positioned-writer.ts";
-import { allocateLocks } from "../../../importer/targets/shared-locks.ts";
+import type { DecoderSpec } from "../../../importer/engine/jobs/job-decoder.ts";
+import type { FileSpec } from "../../../importer/targets/writer/file-storage.ts";
+import { WriterHandle } from "../../../importer/targets/writer/writer-handle.ts";
 import { memoryFolder } from "../system/temporary-folder.ts";
 
 /** Calls `body` with a file that holds `bytes`. */
@@ -24,23 +25,14 @@ export async function withStored<T>(bytes: Uint8Array, body: (file: LocalAccess)
   }
 }
 
-/** A writer for a plain file, without write-behind. */
-export function fileWriter(fd: number): WriterSpec {
-  return {
-    fd,
-    name: "the target",
-    sectorSize: 1,
-    capacity: undefined,
-    direct: false,
-    heldHead: undefined,
-    locks: allocateLocks(),
-    writeBehind: undefined,
-  };
+/** A plain file. */
+export function fileSpec(fd: number): FileSpec {
+  return { kind: "file", fd, name: "the target", sectorSize: 1, direct: false, kernelCalls: true };
 }
 
 export interface JobFiles {
   readonly file: RandomAccess;
-  readonly spec: PoolSpec;
+  readonly spec: DecoderSpec & { readonly storage: FileSpec };
   /** What the target holds now. */
   readonly target: () => Buffer;
 }
@@ -60,14 +52,12 @@ export async function withJobFiles<T>(
   return await withStored(options.target ?? new Uint8Array(0), (target) =>
     withStored(image, (file) => {
       const { fd } = target.spec;
-      const writer = fileWriter(fd);
       return body({
         file,
         spec: {
-          read: file.spec,
-          writer,
-          startsZeroed: options.startsZeroed ?? true,
-          decoders: options.decoders ?? "auto",
+          storage: fileSpec(fd),
+          skipsZeros: options.startsZeroed ?? true,
+          libraries: options.decoders ?? "auto",
         },
         target() {
           const bytes = Buffer.alloc(fs.fstatSync(fd).size);
@@ -88,14 +78,16 @@ export function localJob(image: Uint8Array, ...extents: readonly DataExtent[]): 
   return { bytes, items, positions: Uint32Array.from(extents, ({ stored }) => stored.offset) };
 }
 
-/** A pool whose `close` also ends the writer thread, as a target's owner would. */
-export function openJobPool(spec: PoolSpec, threads: number, plan = {}, ordered?): JobPool {
-  const writer = new Thread();
-  const running = writer.keepAlive();
-  const fixed = { atStart: threads, forCopying: threads, forDecoding: threads, queueDepth: 2 };
-  const pool = new JobPool(spec, { ...fixed, ...plan }, writer, ordered);
+/** A pool whose `close` also ends the target's thread, as its owner would. @param put replaces the writer's */
+export function openJobPool({ storage, ...spec }: JobFiles["spec"], threads: number, plan = {}, put?): JobPool {
+  const thread = new Thread();
+  const running = thread.keepAlive();
+  const writer = new WriterHandle(thread, storage);
+  const pool = new JobPool(spec, { threads, queueDepth: 2, partLength: 2 ** 20, ...plan }, thread, put ?? writer.put);
   const close = pool.close.bind(pool);
-  return Object.assign(pool, { close: () => close().then(running[Symbol.asyncDispose]) });
+  return Object.assign(pool, {
+    close: () => Promise.all([close(), writer.close()]).then(running[Symbol.asyncDispose]),
+  });
 }
 
 export function plain(offset: number, length: number, storedAt: number): DataExtent {

@@ -52,9 +52,6 @@ export function memoryDisk(delay = 3): MemoryDisk {
     async drain() {
       while (await pool.waitForJob());
     },
-    totals: () => {
-      throw new Error("not counted");
-    },
     close: () => Promise.resolve(),
   };
   const outlet: DiskOutlet = {

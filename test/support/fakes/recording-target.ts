@@ -23,14 +23,16 @@ export function recordingTarget(options: RecordingOptions = {}): RecordingTarget
   const disk = Buffer.alloc(options.size ?? 0, startsZeroed ? 0 : 0xee);
   const calls: Call[] = [];
   return {
-    ...openNullTarget(),
+    ...openNullTarget({
+      write(bytes, offset) {
+        calls.push(["write", offset, bytes.length]);
+        disk.set(bytes.subarray(0, Math.max(0, disk.length - offset)), offset);
+      },
+      flush: () => undefined,
+    }),
     name: `recorded ${NULL_TARGET}`,
     calls,
     disk,
-    async writeAt(bytes, offset) {
-      calls.push(["write", offset, bytes.length]);
-      disk.set(bytes.subarray(0, Math.max(0, disk.length - offset)), offset);
-    },
     readAt(into, offset) {
       const bytes = disk.subarray(offset, offset + into.length);
       into.set(bytes);

@@ -4,7 +4,7 @@
  */
 import fs from "node:fs";
 import { loadKernel } from "../../../importer/system/kernel.ts";
-import { WriteQueue } from "../../../importer/targets/write-queue.ts";
+import { WriteQueue } from "../../../importer/targets/writer/write-queue.ts";
 import { dice } from "../builders/mutated-images.ts";
 import { inlineLimit } from "./inline-writes.ts";
 import { withLoopDevice } from "./loop-device.ts";

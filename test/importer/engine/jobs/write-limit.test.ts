@@ -4,24 +4,22 @@ import { performance } from "node:perf_hooks";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { MIB } from "../../../../formats/helpers/bytes.ts";
-import { waitToWrite, writeLimit } from "../../../../importer/engine/jobs/write-limit.ts";
+import { limited } from "../../../../importer/engine/jobs/write-limit.ts";
 import { startDecant, until } from "../../../support/process/start-decant.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 
 describe("a limit on writes", () => {
-  it("is shared by all threads, and saves up only a tenth of a second", () => {
-    const [limit, stopped] = [writeLimit(10 * MIB), new Int32Array(new SharedArrayBuffer(4))];
+  it("saves up only a tenth of a second, writes in short steps, and counts a compressed block in full", async () => {
+    const lengths = [];
+    const put = async (pieces) => (lengths.push(...pieces.map(({ bytes }) => bytes.length)), { bytesShared: 0 });
+    const putSlowly = limited(put, 16 * MIB, new AbortController().signal, 2 * MIB);
     const started = performance.now();
-    for (const copy of [limit, structuredClone(limit), limit]) waitToWrite(copy, MIB, stopped);
+    await Promise.all([
+      putSlowly([{ offset: 0, bytes: Buffer.alloc(3 * MIB) }]),
+      putSlowly([{ offset: 4 * MIB, bytes: Buffer.alloc(9), isCompressed: true }]),
+    ]);
     assert.ok(performance.now() - started > 199);
-  });
-
-  it("reserves the time of each write, but does not wait once the jobs are stopped", () => {
-    const [limit, stopped] = [writeLimit(1), new Int32Array(new SharedArrayBuffer(4)).fill(1)];
-    waitToWrite(limit, MIB, stopped);
-    const [before] = limit.usedUntil;
-    waitToWrite(limit, 3, stopped);
-    assert.equal(Math.round(limit.usedUntil[0] - before), 3000);
+    assert.deepEqual(lengths, [2 * MIB, MIB, 9]);
   });
 
   it("holds back a compressed image under -r, until Ctrl-C", () =>

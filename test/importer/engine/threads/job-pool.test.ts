@@ -2,9 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { deflateRawSync } from "node:zlib";
+import { crc32, deflateRawSync } from "node:zlib";
 import { FormatError } from "../../../../formats/errors.ts";
-import { OrderedOutput } from "../../../../importer/engine/ordered/ordered-output.ts";
 import type { JobPool } from "../../../../importer/engine/threads/job-pool.ts";
 import { Interrupted, SourceError, TargetError } from "../../../../importer/errors.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";
@@ -16,6 +15,7 @@ import {
   type JobFiles,
   type JobFilesOptions,
 } from "../../../support/drivers/job-files.ts";
+import { until } from "../../../support/process/start-decant.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -54,8 +54,8 @@ for (const threads of [1, 2]) {
           Array.from({ length: 64 }, (_, i) => i),
         );
         assert.ok(target().equals(disk));
-        assert.equal(pool.totals().bytesWritten, disk.length);
-        assert.equal(pool.totals().writes, 64);
+        assert.equal(pool.counters.bytesWritten, disk.length);
+        assert.equal(pool.counters.writes, 64);
         assert.equal(await pool.waitForJob(), false);
       });
     });
@@ -107,7 +107,6 @@ for (const threads of [1, 2]) {
           await pool.submit(damaged);
           await pool.drain();
         }, isTheFirst);
-        if (threads === 1) return; // submit has thrown it already
         const beyond = localJob(disk, plain(0, 512, disk.length));
         await assert.rejects(pool.submit(beyond), isTheFirst);
         await assert.rejects(pool.drain(), isTheFirst);
@@ -136,107 +135,70 @@ for (const threads of [1, 2]) {
   });
 }
 
-describe("job pool with one thread", () => {
-  it("runs jobs at once until they add up to 8 MiB, and then off the main thread", async () => {
-    await withPool(disk, 1, async (pool) => {
-      let done = 0;
-      for (let i = 0; i < 9; i++) await pool.submit(copy(0, MIB), () => void done++);
-      assert.equal(done, 7);
-      await pool.drain();
-      assert.equal(pool.totals().bytesWritten, 9 * MIB);
-    });
-  });
+/** `count` clusters of 64 KiB, which all decode from the same bytes. */
+function clusters(count: number, encoding = "deflate") {
+  const image = Buffer.concat([deflateRawSync(disk.subarray(0, 64 * KIB))], MIB);
+  const stored = { encoding, offset: 0, length: 65 * KIB, decodedLength: 64 * KIB, skip: 0 };
+  return localJob(
+    image,
+    ...Array.from({ length: count }, (_, i) => ({ offset: i * 64 * KIB, length: 64 * KIB, stored })),
+  );
+}
 
-  it("queues four jobs, and then waits", async () => {
-    await withPool(disk, 1, async (pool) => {
-      for (let i = 0; i < 9; i++) await pool.submit(copy(0, MIB));
-      await pool.drain();
-      let done = 0;
-      for (let i = 0; i < 4; i++) await pool.submit(copy(0, MIB), () => void done++);
-      assert.equal(done, 0);
-      await pool.submit(copy(0, MIB));
-      assert.ok(done > 0);
-    });
-  });
-});
-
-describe("job pool with workers", () => {
-  it("adds the planned threads for the first job that needs them", async () => {
-    const image = Buffer.concat([deflateRawSync(disk.subarray(0, 4 * KIB))], MIB);
-    const encoded = (encoding) => {
-      const stored = { encoding, offset: 0, length: 4 * KIB + 512, decodedLength: 4 * KIB, skip: 0 };
-      return { offset: 0, length: 4 * KIB, stored };
-    };
-    await withJobFiles(disk, {}, async ({ spec }) => {
-      const pool = openJobPool(spec, 1, { forCopying: 2, forDecoding: 3 });
-      try {
-        for (const [index, item] of [plain(0, 512, 0), encoded("vhd-block"), encoded("deflate")].entries()) {
-          await pool.submit(localJob(image, item));
-          await pool.drain();
-          assert.equal(pool.threads, index + 1);
-        }
-      } finally {
-        await pool.close();
+describe("job pool", () => {
+  it("adds the planned threads for the first job that needs decompressing", () =>
+    withPool(disk, 3, async (pool) => {
+      const threads = [];
+      for (const job of [copy(0, 512), clusters(1, "vhd-block"), clusters(1)]) {
+        await pool.submit(job);
+        await pool.drain();
+        threads.push(pool.threads);
       }
-    });
-  });
+      assert.deepEqual(threads, [1, 1, 3]);
+    }));
 
-  it("keeps at most two jobs per worker in flight", async () => {
-    await withPool(disk, 2, async (pool) => {
-      let inFlight = 0;
-      let most = 0;
-      for (let i = 0; i < 40; i++) {
-        await pool.submit(copy(0, MIB), () => (inFlight -= 1));
-        inFlight += 1;
-        most = Math.max(most, inFlight);
-      }
-      await pool.drain();
-      assert.equal(inFlight, 0);
-      assert.equal(most, 4);
-    });
-  });
+  it("writes a long job in parts and in order, and gives it one result", () =>
+    withJobFiles(disk, {}, async ({ spec }) => {
+      const offsets = [];
+      const put = async (pieces) => (offsets.push(pieces.map(({ offset }) => offset / MIB)), {});
+      const [pool, results] = [openJobPool(spec, 3, {}, put), []];
+      await pool.submit({ ...clusters(40), needsCrc: true }, (result) => void results.push(result));
+      await pool.drain().finally(() => pool.close());
+      assert.deepEqual(offsets, [[0, 0.5], [1, 1.5], [2]]);
+      const decoded = Buffer.alloc(40 * 64 * KIB, disk.subarray(0, 64 * KIB));
+      assert.deepEqual(results, [{ zeroRanges: [], crc: crc32(decoded) }]);
+    }));
 
-  it("keeps at most eight parts of an uncompressed, ordered output in flight", async () => {
-    await withJobFiles(disk, {}, async ({ spec }) => {
-      const ordered = new OrderedOutput({ write: () => sleep(5) }, true, "portable");
-      const pool = openJobPool(spec, 2, { queueDepth: 10 }, ordered);
-      let [inFlight, most] = [0, 0];
-      try {
+  for (const [what, [job, most]] of Object.entries({
+    "four plain jobs": [() => copy(0, 4 * KIB), 4],
+    "two slots for each thread, and two more": [() => clusters(1), 6],
+  }))
+    it(`keeps at most ${what} under way`, () =>
+      withJobFiles(disk, {}, async ({ spec }) => {
+        const pool = openJobPool(spec, 2, {}, () => sleep(5, {}));
+        let [underWay, seen] = [0, 0];
         for (let i = 0; i < 30; i++) {
-          await pool.submit(copy(0, 4 * KIB), () => void inFlight--);
-          most = Math.max(most, ++inFlight);
+          await pool.submit(job(), () => void underWay--);
+          seen = Math.max(seen, ++underWay);
         }
-      } finally {
         await pool.close();
-      }
-      assert.equal(most, 8);
-    });
-  });
+        assert.equal(seen, most);
+      }));
 
-  it("rejects a pending submit on close, and writes nothing afterwards", async () => {
-    await withPool(disk, 2, async (pool, { target }) => {
-      // Too long for any machine to finish. Only its last item makes the target larger than the disk.
-      const long = localJob(
-        disk,
-        ...Array.from({ length: 50_000 }, () => plain(0, disk.length, 0)),
-        plain(disk.length, disk.length, 0),
-      );
-      for (let i = 0; i < 4; i++) await pool.submit(long);
-      const waiting = assert.rejects(pool.submit(long), Interrupted);
-      while (target().length < disk.length) await sleep(1);
-      await pool.close();
-      const { writes } = pool.totals();
-      assert.equal(target().length, disk.length, "closed in the middle");
-      await waiting;
-      await sleep(50);
-      assert.equal(pool.totals().writes, writes);
-    });
-  });
+  it("rejects a pending submit on close, and writes nothing afterwards", () =>
+    withJobFiles(disk, {}, async ({ spec }) => {
+      let puts = 0;
+      const pool = openJobPool(spec, 2, {}, () => (puts++, sleep(5, {})));
+      const waiting = assert.rejects(pool.submit(clusters(50_000)), Interrupted);
+      await until(() => puts > 0);
+      const [closed, before] = [pool.close(), puts];
+      await Promise.all([closed, waiting, sleep(50)]);
+      assert.equal(puts, before);
+    }));
 
-  it("reports a worker's write error with its errno", async () => {
+  it("reports a write error with its errno", async () => {
     await withJobFiles(disk, {}, async ({ spec }) => {
-      assert.ok(spec.writer !== undefined);
-      const pool = openJobPool({ ...spec, writer: { ...spec.writer, fd: 1_000_000 } }, 2);
+      const pool = openJobPool({ ...spec, storage: { ...spec.storage, fd: 1_000_000 } }, 2);
       try {
         await pool.submit(copy(0, 512));
         await assert.rejects(pool.drain(), (error) => {

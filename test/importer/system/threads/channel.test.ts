@@ -4,13 +4,13 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { MessagePort } from "node:worker_threads";
 import { Channel } from "../../../../importer/system/threads/channel.ts";
-import { fileWriter, withStored } from "../../../support/drivers/job-files.ts";
+import { fileSpec, withStored } from "../../../support/drivers/job-files.ts";
 
 function test(title, body) {
   void it(title, (context) =>
     withStored(new Uint8Array(0), async ({ spec: { fd } }) => {
       const [[worker], channel] = await Promise.all([once(process, "worker"), Channel.open()]);
-      const create = { kind: "storage", spec: { writer: fileWriter(fd) }, control: { stopped: new Int32Array(1) } };
+      const create = { kind: "writer", spec: { storage: fileSpec(fd) }, control: { stopped: new Int32Array(1) } };
       const write = () => channel.post({ objectId: 1, create, calls: [["write", Uint8Array.of(1), 0]] });
       await body({ worker, write, fd }, context).finally(() => channel.close());
     }),

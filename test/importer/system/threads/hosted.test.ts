@@ -3,11 +3,12 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it, mock } from "node:test";
 import { MIB } from "../../../../formats/helpers/bytes.ts";
+import { Hosted } from "../../../../importer/system/threads/hosted.ts";
 import { PendingWrites } from "../../../../importer/system/threads/pending-writes.ts";
 import { runCalls } from "../../../../importer/system/threads/request.ts";
 import { Thread } from "../../../../importer/system/threads/thread.ts";
-import { Storage } from "../../../../importer/targets/storage-calls.ts";
-import { fileWriter, withStored } from "../../../support/drivers/job-files.ts";
+import { WriterHandle } from "../../../../importer/targets/writer/writer-handle.ts";
+import { fileSpec, withStored } from "../../../support/drivers/job-files.ts";
 
 function test(title, body) {
   void it(title, () =>
@@ -16,7 +17,7 @@ function test(title, body) {
       await using holding = new AsyncDisposableStack();
       holding.use(thread.keepAlive());
       thread.start();
-      const storage = new Storage(thread, { ...fileWriter(fd), capacity: MIB });
+      const storage = new WriterHandle(thread, fileSpec(fd));
       await body(storage, () => fs.readFileSync(`/proc/self/fd/${fd}`, "latin1"), holding);
     }),
   );
@@ -27,16 +28,17 @@ describe("a hosted object", () => {
     const bytes = Buffer.from(new SharedArrayBuffer(2));
     for (const [offset, fill] of ["a", "b", "c"].entries()) await storage.write(bytes.fill(fill), offset);
     assert.throws(() => storage.requireDone(), /still pending/);
-    void storage.drain();
+    void storage.call("drain");
     await holding.disposeAsync();
     storage.requireDone();
     assert.equal(content(), "abcc");
   });
 
   test("fails a flush and a commit for a queued write that fails late", async (storage) => {
-    await storage.write(Buffer.from("a"), MIB);
-    await assert.rejects(storage.flush(), { code: "TARGET_TOO_SMALL" });
-    assert.throws(() => storage.requireDone(), { code: "TARGET_TOO_SMALL" });
+    storage.spec = { storage: fileSpec(1_000_000) };
+    await storage.write(Buffer.from("a"), 0);
+    await assert.rejects(storage.call("flush"), /cannot write 1 bytes/);
+    assert.throws(() => storage.requireDone(), /cannot write 1 bytes/);
   });
 
   test("sends small writes and zeros of any length in few messages", async (storage, content) => {
@@ -47,7 +49,7 @@ describe("a hosted object", () => {
       const bytes = expected.subarray(start, end).fill(n % 5);
       await (n % 5 === 0 ? Array.fromAsync(storage.writeZeros([start, end])) : storage.write(bytes, start));
     }
-    await storage.setLength(MIB, "resize");
+    await storage.call("resize", MIB);
     assert.ok(content() === expected.toString("latin1"));
     assert.equal(sent.callCount(), 7);
   });
@@ -70,25 +72,34 @@ describe("a hosted object", () => {
   });
 
   test("fails its calls if its thread ends", async (storage) => {
-    await storage.thread.idle();
-    storage.thread.terminate();
-    await assert.rejects(storage.flush(), /thread has ended/);
+    await storage.thread.end();
+    await assert.rejects(storage.call("flush"), /thread has ended/);
     await storage.close();
+  });
+
+  it("stays on the main thread if its first call ran there", async () => {
+    const thread = new Thread();
+    await using _ = thread.keepAlive();
+    const counter = new Hosted(thread, "members", undefined, () => [1, 2].values());
+    await counter.call("next");
+    thread.start();
+    assert.equal((await counter.call("next")).value, 2);
   });
 });
 
 describe("a batch of calls", () => {
-  it("reports progress after each call, and ends after the one during which it is stopped", (context) => {
+  it("reports progress after each call, and ends after the one during which it is stopped", async (context) => {
     let now = 0;
     context.mock.method(performance, "now", () => now);
     const [pending, stopped] = [new PendingWrites(), new Int32Array(1)];
     const slow = { write: () => (stopped[0] = Number((now += 500) === 5000)) };
     using _ = pending.begin();
-    runCalls(
+    const running = runCalls(
       slow,
       Array.from({ length: 100 }, () => ["write"]),
       { heartbeat: pending.heartbeat, stopped },
     );
+    await assert.rejects(running, { name: "Interrupted" });
     assert.deepEqual([now, pending.longestPauseMs], [5000, 0]);
   });
 

@@ -38,7 +38,7 @@ for (const sectorSize of [512, 4096] as const) {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device) => {
         const target = openTarget(device);
         await target.begin(DISK_SIZE);
-        await target.writeAt(Buffer.alloc(MIB, "x"), 0);
+        await target.writer.write(Buffer.alloc(MIB, "x"), 0);
         const flushed = [];
         context.mock.method(fs, "fsyncSync", () => {
           const bytes = Buffer.from(readDevice(device));
@@ -68,8 +68,10 @@ for (const sectorSize of [512, 4096] as const) {
         const target = openTarget(device);
         await target.begin(undefined);
         target.reach(DISK_SIZE);
-        await target.writeAt(Buffer.alloc(512, 1), 0);
-        await assert.rejects(() => target.writeAt(new Uint8Array(1024), DISK_SIZE - 512), { code: "TARGET_TOO_SMALL" });
+        await target.writer.write(Buffer.alloc(512, 1), 0);
+        await assert.rejects(() => target.writer.write(new Uint8Array(1024), DISK_SIZE - 512), {
+          code: "TARGET_TOO_SMALL",
+        });
         await assert.rejects(() => target.resize(DISK_SIZE + 1), { code: "TARGET_TOO_SMALL" });
         target.abort();
         assertEmpty(readDevice(device).subarray(0, MIB));
@@ -111,7 +113,7 @@ for (const sectorSize of [512, 4096] as const) {
         const before = readDevice(device);
         const target = openTarget(device);
         await target.begin(10_000);
-        await target.writeAt(Buffer.alloc(10_000, 5), 0);
+        await target.writer.write(Buffer.alloc(10_000, 5), 0);
         await target.resize(10_000);
         target.commit();
         const after = readDevice(device);

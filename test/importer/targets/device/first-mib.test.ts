@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { BlockDeviceTarget } from "../../../../importer/targets/device/block-device.ts";
 import { Warnings } from "../../../../importer/warnings.ts";
-import { PositionedWriter } from "../../../../importer/targets/positioned-writer.ts";
+import { SectorWriter } from "../../../../importer/targets/writer/sector-writer.ts";
 import { checkVolume, VolumeKept } from "../../../../importer/worker/volume/used-volume.ts";
 import { VolatileDevice } from "../../../support/fakes/volatile-device.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
@@ -23,7 +23,11 @@ function withVolume(sectorSize, use) {
     const path = `${folder}/volume`;
     using device = new VolatileDevice(path, [sectorSize, MIB / 2, MIB, MIB + MIDDLE, SIZE]);
     device.content = EMPTY;
-    const kernel = { deviceGeometry: () => ({ size: SIZE, logicalSectorSize: sectorSize }), fallocate: () => "ENOSYS" };
+    const kernel = {
+      deviceGeometry: () => ({ size: SIZE, logicalSectorSize: sectorSize }),
+      fallocate: () => "ENOSYS",
+      waitAndStartWriteback: () => undefined,
+    };
     const open = ({ resumes = false, ...more } = {}) => {
       const options = { preallocate: "off", direct: false, kernel, ...more, stateFolder: resumes ? folder : undefined };
       const target = new BlockDeviceTarget(path, fs.openSync(path, "r+"), 0, options, new Warnings());
@@ -56,7 +60,10 @@ async function write(target, { isStream = false, end = SIZE } = {}) {
   let from = 0;
   for (const to of [MIB / 2, MIB, MIB + MIDDLE, SIZE].filter((offset) => offset <= end)) {
     if (isStream && to <= MIB) target.reach(to);
-    if (from !== MIB || !isRestored) await target.writeAt(DISK.subarray(from, to), from);
+    if (from !== MIB || !isRestored) {
+      target.zeros.remove(from, to - from);
+      await target.writer.write(DISK.subarray(from, to), from);
+    }
     if (from === MIB && isRestored === false) {
       await target.flush();
       await target.checkpoints.save({ jobs: 1, plan: "", data: "" });
@@ -247,7 +254,7 @@ describe("a device that drops its writes", () => {
       withVolume(512, async ({ device, open }) => {
         device.content = content;
         const target = open();
-        t.mock.method(PositionedWriter.prototype, "write", () => undefined);
+        t.mock.method(SectorWriter.prototype, "write", () => undefined);
         await assert.rejects(() => target.begin(SIZE), { code: "TARGET_IO", message: /drops writes/ });
         target.abort();
       }));

@@ -19,11 +19,11 @@ describe("a run whose device another node has filled meanwhile", { skip: require
       const { mock } = t.mock.method(fs, "fdatasync", (fd, done) => done(fs.fdatasyncSync(fd)));
       const target = openTarget(device);
       await begin(target);
-      await target.writeAt(PAGE, MIB);
+      await target.writer.write(PAGE, MIB);
       await target.flush();
       t.mock.timers.tick(5000);
       for (const pauseMs of [200, 200, 200, 200, 200, 5000]) {
-        await target.writeAt(PAGE, MIB);
+        await target.writer.write(PAGE, MIB);
         t.mock.timers.tick(pauseMs);
       }
       fs.writeFileSync(backing, FINISHED, { flag: "r+" });
@@ -37,11 +37,11 @@ describe("a run whose device another node has filled meanwhile", { skip: require
     ["begin", () => undefined, 0, begin],
     ["extend a stream", (target) => target.begin(undefined), 0, (target) => target.reach(MIB)],
     ["commit", begin, 0, (target) => target.commit()],
-    ["write after a stall", begin, 1000, (target) => target.writeAt(PAGE, MIB)],
+    ["write after a stall", begin, 1000, (target) => target.writer.write(PAGE, MIB)],
     ["zero after a stall", begin, 1000, (target) => target.zeros.ahead([MIB, 4 * MIB])],
     [
       "submit queued writes",
-      async (target) => [await begin(target), await target.writeAt(PAGE, MIB)],
+      async (target) => [await begin(target), await target.writer.write(PAGE, MIB)],
       1000,
       (target) => target.flush(),
       true,

@@ -31,7 +31,7 @@ describe("file target", () => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name);
       await target.begin(4 * 1024 * MIB);
-      await target.writeAt(Buffer.alloc(MIB, 1), 3 * 1024 * MIB);
+      await target.writer.write(Buffer.alloc(MIB, 1), 3 * 1024 * MIB);
       assert.equal(target.zeros.startsZeroed, true);
       target.zeros.add(0, 1024 * MIB);
       await target.zeros.finish();
@@ -66,7 +66,7 @@ describe("file target", () => {
       for (const content of ["old", "new"]) {
         const target = openTarget(name, { force: content === "new" });
         await target.begin(content.length);
-        await target.writeAt(Buffer.from(content), 0);
+        await target.writer.write(Buffer.from(content), 0);
         target.commit();
       }
       assert.deepEqual(flushes, ["file none", "directory old", "file old", "directory new"]);
@@ -78,7 +78,7 @@ describe("file target", () => {
         const name = path.join(folder, `disk-${direct}.raw`);
         const target = openTarget(name, { direct });
         await target.begin(undefined);
-        await target.writeAt(Buffer.alloc(10_000, 1), 0);
+        await target.writer.write(Buffer.alloc(10_000, 1), 0);
         await target.resize(12_345);
         await target.resize(9_001);
         target.commit();
@@ -164,7 +164,7 @@ describe("file target", () => {
           const target = openTarget(name, { preallocate: "falloc" });
           await target.begin(sizeKnown ? DISK_SIZE : undefined);
           assert.equal(target.zeros.startsZeroed, true);
-          await target.writeAt(Buffer.alloc(5000, 9), MIB);
+          await target.writer.write(Buffer.alloc(5000, 9), MIB);
           await target.resize(DISK_SIZE);
           target.commit();
           assert.ok(fs.statSync(name).blocks * 512 >= DISK_SIZE);
@@ -213,7 +213,7 @@ describe("file target", () => {
           async () => {
             await target.begin(DISK_SIZE);
             assert.equal(act, "write", "begin should have refused");
-            await target.writeAt(Buffer.alloc(DISK_SIZE, 1), 0);
+            await target.writer.write(Buffer.alloc(DISK_SIZE, 1), 0);
             await target.flush();
           },
           { code: "TARGET_NO_SPACE" },
@@ -243,7 +243,7 @@ describe("file target", () => {
     await withRamfs(async (folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { direct: true });
-      assert.equal(target.writer?.direct, false);
+      assert.equal(target.writer.spec.storage.direct, false);
       assert.match(target.warnings.all[0].message, /O_DIRECT/);
       const disk = await writeDisk(target);
       assertSame(fs.readFileSync(name), disk);
