@@ -2,13 +2,13 @@
 #
 #   docker build -t decant .        or: buildah build -t decant .
 #
-# BASE is Debian 13 or later, or something made of it. decant always runs on the Node.js that package-lock.json pins.
+# BASE is the official Node.js image on Debian 13 or later, or any such Debian that has Node.js and npm in /usr/local.
 # A machine behind a mirror or a proxy hands its settings in as secrets, which stay in no layer:
 # `--secret id=apt,src=…` (apt.conf), `--secret id=npmrc,src=…`, `--secret id=ca,src=…` (certificates, PEM).
 # `--build-arg GOPROXY=…` names a mirror of Go's module proxy.
-ARG BASE=docker.io/library/debian:trixie-slim
+ARG BASE=docker.io/library/node:26-trixie-slim
 
-# Node.js needs libatomic. The decoders of the system are faster than the portable ones, and give the same bytes. 107 is qemu's user and group.
+# The decoders of the system are faster than the portable ones, and give the same bytes. 107 is qemu's user and group.
 FROM ${BASE} AS runtime
 RUN --mount=type=secret,id=apt --mount=type=secret,id=ca \
     if [ -e /run/secrets/apt ]; then export APT_CONFIG=/run/secrets/apt; fi; \
@@ -23,23 +23,22 @@ RUN --mount=type=secret,id=apt --mount=type=secret,id=ca \
 FROM runtime AS tools
 RUN --mount=type=secret,id=apt --mount=type=secret,id=ca \
     if [ -e /run/secrets/apt ]; then export APT_CONFIG=/run/secrets/apt; fi; \
-    command -v npm > /dev/null || npm=npm; \
     apt-get update -q && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \
-      gcc golang-go libc6-dev libdeflate-tools patchelf $npm && \
+      gcc golang-go libc6-dev libdeflate-tools patchelf && \
     apt-get clean && rm -rf /var/lib/apt/lists/*
 WORKDIR /usr/lib/decant
 
-# The packages, without their scripts: only one has to be compiled, and Debian's node-gyp would link it to Debian's Node.js.
+# The packages, without their scripts: only one has to be compiled, and node-gyp would need Python, make and a download for that.
 FROM tools AS packages
 COPY package.json package-lock.json ./
 RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
     export NPM_CONFIG_USERCONFIG=/run/secrets/npmrc; \
     if [ -e /run/secrets/ca ]; then export NODE_EXTRA_CA_CERTS=/run/secrets/ca; fi; \
     npm ci --ignore-scripts --no-audit --no-fund --loglevel=error && \
-    node=$PWD/$(echo node_modules/node-linux-*) && cd node_modules/@ronomon/direct-io && \
-    gcc -shared -fPIC -O2 -I"$node/include/node" -DNODE_GYP_MODULE_NAME=binding -o binding.node binding.c && \
-    "$node/bin/node" -e 'require("koffi"); require("@ronomon/direct-io")'
+    cd node_modules/@ronomon/direct-io && \
+    gcc -shared -fPIC -O2 -I/usr/local/include/node -DNODE_GYP_MODULE_NAME=binding -o binding.node binding.c && \
+    node -e 'require("koffi"); require("@ronomon/direct-io")'
 
 # Statically linked, because they are copied into images that hold nothing else. Debian's go fetches the toolchain that go.mod names.
 FROM tools AS companions
@@ -52,7 +51,7 @@ RUN --mount=type=secret,id=ca \
     go build -C image-server $build -ldflags="-s -w" -o /out/cdi-containerimage-server . && \
     go build -C env-extractor $build -ldflags="-s -w" -o /out/cdi-env-extractor . && rm -rf /tmp/go
 
-# Removes development packages, declarations, source maps, packages' tests and docs, other runtimes' addons and Node.js's headers.
+# Removes development packages, declarations, source maps, packages' tests and docs, and other runtimes' addons.
 FROM packages AS build
 COPY . ./
 RUN npm run -s build && \
@@ -61,7 +60,6 @@ RUN npm run -s build && \
     find node_modules -type f -regex '.*\.\(map\|bare\|d\.[cm]?ts\)' -delete && \
     rm -rf .ci scripts cmd controller formats importer companions dist/types tsconfig*.json package-lock.json node_modules/.bin node_modules/.cache && \
     rm -rf node_modules/[a-z]*/test node_modules/[a-z]*/doc node_modules/[a-z]*/docs node_modules/*/CHANGELOG.md node_modules/@koromix/*/musl_* && \
-    cd node_modules/node-linux-* && rm -rf include share && \
     chmod -R a+rX /usr/lib/decant
 
 # The standalone archive, for `.ci/release archive`.
@@ -88,6 +86,8 @@ RUN for name in decant cdi-importer cdi-image-size-detection cdi-source-update-p
     $as_107 env IMPORTER_SOURCE=none IMPORTER_CONTENTTYPE=kubevirt IMPORTER_IMAGE_SIZE=1Mi PREALLOCATION=false \
       DECANT_METRICS_PORT=0 DECANT_DATA_DIR=/tmp/warm DECANT_TERMINATION_LOG=/tmp/warm/log cdi-importer && \
     for command in controller upload-proxy; do $as_107 decant $command --help > /dev/null || exit; done && \
-    chown -R 0:0 node_modules/.cache && chmod -R a+rX,go-w node_modules/.cache && rm -rf images docs deploy ./*.md /tmp/warm
+    chown -R 0:0 node_modules/.cache && chmod -R a+rX,go-w node_modules/.cache && rm -rf images docs deploy ./*.md /tmp/warm && \
+    rm -rf /usr/local/include/node /usr/local/lib/node_modules /usr/local/bin/npm /usr/local/bin/npx
 USER 107:107
 ENTRYPOINT ["/usr/bin/cdi-importer", "-alsologtostderr"]
+CMD []

@@ -1,6 +1,5 @@
 version: 2
 updates:
-  # Run `npm run lock` on these branches: scripts/strip-engines.ts says why.
   - package-ecosystem: npm
     directory: /
     schedule:
@@ -10,10 +9,8 @@ updates:
     groups:
       npm:
         update-types: [minor, patch]
-    # A new major version of Node.js also changes bin/pinned-node.
+    # Its major version follows that of Node.js in package.json, bin/decant and the Dockerfile.
     ignore:
-      - dependency-name: node-linux-*
-        update-types: ["version-update:semver-major"]
       - dependency-name: "@types/node"
         update-types: ["version-update:semver-major"]
 

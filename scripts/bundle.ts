@@ -9,7 +9,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { build, type BuildOptions, type Plugin } from "esbuild";
+import { build, type Plugin } from "esbuild";
 import { usedExports } from "./used-exports.ts";
 
 const HOME = path.dirname(import.meta.dirname);
@@ -56,16 +56,12 @@ const COMMON = {
   logLevel: "warning",
 } as const;
 
-const OLD_SYNTAX = { target: "node18", supported: {} } as const;
-
 const made = path.join(HOME, `.dist-${process.pid}`);
 const dist = path.join(HOME, "dist");
 try {
   for (const [name, training] of Object.entries(PROGRAMS)) await bundleProgram(name, training);
   await bundle([THREAD]);
-  // Older versions must be able to parse all of the library, or they would never reach the check.
-  await bundle(["scripts/check-node-version.ts"], OLD_SYNTAX);
-  await bundle(["importer/index.ts"], { ...OLD_SYNTAX, banner: { js: 'import "./check-node-version.js";' } });
+  await bundle(["importer/index.ts"]);
   emitDeclarations();
   fs.rmSync(dist, { recursive: true, force: true });
   fs.renameSync(made, dist);
@@ -78,9 +74,9 @@ function convertSample(scratch: string): string[] {
 }
 
 /** The library is split into chunks, so that lazy imports stay lazy. Loading node:http alone takes 200 ms of CPU. */
-async function bundle(entryPoints: string[], overrides: BuildOptions = {}): Promise<void> {
+async function bundle(entryPoints: string[]): Promise<void> {
   const plugins = [usedExports, packages("import")];
-  await build({ ...COMMON, entryPoints, entryNames: "[name]", outdir: made, splitting: true, plugins, ...overrides });
+  await build({ ...COMMON, entryPoints, entryNames: "[name]", outdir: made, splitting: true, plugins });
 }
 
 /** Writes `NAME.cjs`, which starts `NAME.bundle.js` with its code cache. CommonJS spares Node.js its module loader. */

@@ -5,8 +5,8 @@
  * An entry is valid only if its signatures, GUID, checksum and alignment are correct and every descriptor and data
  * sector repeats its sequence number.
  */
+import { crc32c } from "node:zlib";
 import { hasMagic, isAligned, u64le, viewOf } from "../helpers/bytes.ts";
-import { crc32c } from "../helpers/crc32c.ts";
 import { FormatError } from "../errors.ts";
 import { crc32cOfStructure } from "./structure-checksum.ts";
 import { sameGuid } from "../helpers/guid.ts";

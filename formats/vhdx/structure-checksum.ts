@@ -1,7 +1,7 @@
 /**
  * The checksum of the headers, the region tables and the log entries of a VHDX file: CRC-32C ([MS-VHDX] 2.2.2).
  */
-import { crc32c } from "../helpers/crc32c.ts";
+import { crc32c } from "node:zlib";
 
 /**
  * The checksum of a structure that holds its own checksum in bytes 4 to 8, which count as zeros.

@@ -1,8 +1,8 @@
 /**
  * Verifies the CRC-32C of a stream at its end.
  */
+import { crc32c } from "node:zlib";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
-import { crc32c } from "../../formats/helpers/crc32c.ts";
 import { SourceError } from "../errors.ts";
 import { WatchedStream } from "./watched-stream.ts";
 

@@ -33,9 +33,11 @@ async function entryOf(files: Readonly<Record<string, number>>, name = "decant",
     for (const folder of fs.globSync("**/", { cwd: home })) fs.utimesSync(path.join(home, folder), EARLIER, EARLIER);
     fs.mkdirSync(path.join(home, "bin"));
     fs.copyFileSync(LAUNCHER, path.join(home, "bin", "decant"));
+    fs.mkdirSync(path.join(home, "node/bin"), { recursive: true });
     fs.writeFileSync(
-      path.join(home, "bin", "pinned-node"),
-      'for entry; do case $entry in -*) ;; *) break ;; esac; done; echo "$entry"',
+      path.join(home, "node/bin/node"),
+      '#!/bin/sh\nfor entry; do case $entry in -*) ;; *) break ;; esac; done; echo "$entry"',
+      { mode: 0o755 },
     );
     fs.symlinkSync("decant", path.join(home, "bin", "cdi-importer"));
     const { stdout, stderr } = spawnSync("sh", [path.join(home, "bin", name), first], { encoding: "utf8" });

@@ -76,7 +76,7 @@ export function standaloneArchiveTests(): void {
   });
 
   it("needs no newer glibc than the manual says", () => {
-    const files = ["dist/decoders/*", "node_modules/**/*.node", "node_modules/node-linux-*/{bin,lib}/*"].map(unpacked);
+    const files = ["dist/decoders/*", "node_modules/**/*.node", "node/{bin,lib}/*"].map(unpacked);
     const needs = fs.globSync(files).map((file): [string, number] => {
       const minors = fs.readFileSync(file, "latin1").match(/(?<=\0GLIBC_2\.)\d+/g) ?? [];
       return [path.basename(file), Math.max(...minors.map(Number))];
@@ -89,12 +89,13 @@ export function standaloneArchiveTests(): void {
     // This package has only submodules.
     const entries = `${names}.map((name) => name.replace("@exodus/bytes", "@exodus/bytes/encoding-lite.js"))`;
     const load = `Promise.all(${entries}.map((name) => import(name))).then(() => console.log("loaded"))`;
-    assert.match(await sh(`cd "${HOME}"; bin/pinned-node -r reflect-metadata -e '${load}'`), /^loaded$/m);
+    assert.match(await sh(`cd "${HOME}"; node/bin/node -r reflect-metadata -e '${load}'`), /^loaded$/m);
   });
 
   it("has the licences of Node.js, the packages and each decoder", () => {
     const list = fs.readFileSync(unpacked("licenses/npm.txt"), "utf8");
-    for (const name of [`node-linux-${process.arch}`, "commander", "koffi"])
+    assert.ok(fs.existsSync(unpacked("node/LICENSE")));
+    for (const name of ["commander", "koffi"])
       assert.ok(list.includes(`\tnode_modules/${name}/LICENSE`), name);
     for (const file of fs.readdirSync(unpacked("dist/decoders")))
       assert.equal(fs.globSync(unpacked(`licenses/${file.split(".")[0]}*`)).length, 1, file);

@@ -1,7 +1,7 @@
 /**
  * Makes pairs.json, a short list of combinations in which every pair of values of any two parameters occurs:
  *
- *   sh bin/pinned-node test/oracle/make-pairs.ts
+ *   node test/oracle/make-pairs.ts
  *
  * Greedy: of all possible combinations the one with the most new pairs, then the next. The first of equals wins, so the
  * list is the same on every run. pairs.test.ts compares.

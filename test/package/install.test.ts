@@ -30,7 +30,7 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
   it("holds only launchers, built code, declarations, and the manual with its examples", async () => {
     const packed = (await run(".", "tar", "-tf", tarball())).trim().split("\n");
     const expected =
-      /^package\/(bin\/(decant|pinned-node)|dist\/.*\.(c?js|js\.cache|d\.ts)|(docs\/(\w+\/)?)?[\w-]+\.(md|svg)|deploy\/.*\.yaml|images\/qcow2\/two-partitions\.qcow2|LICENSE|NOTICE|package\.json)$/;
+      /^package\/(bin\/decant|dist\/.*\.(c?js|js\.cache|d\.ts)|(docs\/(\w+\/)?)?[\w-]+\.(md|svg)|deploy\/.*\.yaml|images\/qcow2\/two-partitions\.qcow2|LICENSE|NOTICE|package\.json)$/;
     assert.deepEqual(
       packed.filter((file) => !expected.test(file)),
       [],
@@ -59,13 +59,11 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
     assert.equal(await run("project", process.execPath, "-p", 'typeof require("decant").convert'), "function\n");
   });
 
-  it("fails on Node.js 18 with the version that it needs", async () => {
-    const script = `Object.defineProperty(process.versions, "node", { value: "18.19.0" });
-      delete process.getBuiltinModule; import("decant");`;
-    await assert.rejects(
-      run("project", process.execPath, "-e", script),
-      /needs Node\.js 26 or newer; this is 18\.19\.0/,
-    );
+  it("converts although V8 rejects its code cache, as another release of Node.js does", async () => {
+    const cache = at("project/node_modules/decant/dist/decant.bundle.js.cache");
+    // The second word is the hash of V8's version.
+    fs.writeFileSync(cache, fs.readFileSync(cache).fill(0xff, 4, 8));
+    await converts("project");
   });
 
   it("fails to pack when the build fails", async () => {

@@ -22,11 +22,7 @@ export function packedCheckout() {
   async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
     const env = {
       ...isolatedEnv(),
-      // Without the Node.js of the checkout.
-      PATH: process.env["PATH"]
-        ?.split(":")
-        .filter((folder) => !folder.startsWith(`${ROOT}/`))
-        .join(":"),
+      PATH: process.env["PATH"],
       HOME: at("home"),
       npm_config_registry: registry.url,
       // node-gyp would download the headers.

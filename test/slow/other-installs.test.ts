@@ -15,12 +15,6 @@ describe("the package", { skip: requireTools("qemu-img", "git") }, () => {
     await converts("global", "with space/bin/decant");
   });
 
-  it("leaves the project its own Node.js with --install-strategy=shallow", async () => {
-    await install("shallow", "--install-strategy=shallow", tarball());
-    assert.deepEqual(fs.readdirSync(at("shallow/node_modules/.bin")), ["decant"]);
-    await converts("shallow");
-  });
-
   it("converts when installed from a git URL", async () => {
     await install("git", `git+file://${at("clone")}`);
     await converts("git");

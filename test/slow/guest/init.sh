@@ -18,5 +18,5 @@ printf '%s\n' root:x:0: nogroup:x:65534: >etc/group
 echo 127.0.0.1 localhost guest >etc/hosts
 hostname guest
 ip link set lo up
-export PATH=/usr/sbin:/usr/bin DM_DISABLE_UDEV=1 NODE_COMPILE_CACHE=/tmp/cache NO_COLOR=1
-exec /bin/switch_root /new /bin/sh -c 'cd /decant; sh bin/pinned-node "$SCRIPT"; echo "exit status $?"; busybox poweroff -f'
+export PATH=/usr/local/bin:/usr/sbin:/usr/bin DM_DISABLE_UDEV=1 NODE_COMPILE_CACHE=/tmp/cache NO_COLOR=1
+exec /bin/switch_root /new /bin/sh -c 'cd /decant; node "$SCRIPT"; echo "exit status $?"; busybox poweroff -f'

@@ -1,5 +1,6 @@
 /**
- * The container image of the Dockerfile, built as the manual says, on a bare Debian that debootstrap made.
+ * The container image of the Dockerfile, built as the manual says, on a stand-in for its base: a bare Debian that
+ * debootstrap made, with this machine's Node.js.
  *
  * Base and layers are kept in a store outside the checkout, which is none of the machine's own: the first build takes minutes,
  * one after a change of the sources less than one. buildah works without a daemon; `--isolation chroot`
@@ -7,7 +8,7 @@
  * as build secrets, so nothing of it is in the image.
  */
 import { execFile } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { NO_CLOUD_METADATA } from "../isolation.ts";
@@ -17,10 +18,11 @@ import { ROOT } from "./run-decant.ts";
 import { skipped } from "../skip.ts";
 
 /** That of the Dockerfile's default base, which releases use. */
-const [, SUITE] = /^ARG BASE=\S+\/debian:(\w+)-slim$/m.exec(readFileSync(path.join(ROOT, "Dockerfile"), "utf8"));
+const [, SUITE] = /^ARG BASE=\S+\/node:\d+-(\w+)-slim$/m.exec(readFileSync(path.join(ROOT, "Dockerfile"), "utf8"));
 const DEFAULT_MIRROR = "http://deb.debian.org/debian";
 /** Named after what it holds; another recipe needs another name. */
-export const BASE = `localhost/decant-base:${SUITE}-minbase-2`;
+const DEBIAN = `localhost/decant-base:${SUITE}-minbase-2`;
+export const BASE = `${DEBIAN}-node-${process.versions.node}`;
 const IMAGE = "localhost/decant";
 /** Their layers have a name, so that they outlive a clean-up. */
 const STAGES = ["tools", "packages", "companions", "build"];
@@ -37,6 +39,7 @@ const RUN_FOLDER = "/run/decant-tests";
 export interface ImageConfig {
   readonly User: string;
   readonly Entrypoint: readonly string[];
+  readonly Cmd?: readonly string[] | null;
   readonly Env: readonly string[];
   readonly Labels: Readonly<Record<string, string>>;
   readonly Healthcheck?: unknown;
@@ -60,7 +63,8 @@ export async function requireImageBase(): Promise<false | string> {
   const buildah = await openStore();
   if (await succeeds(buildah, ["inspect", "--type", "image", BASE])) return false;
   try {
-    await makeBase(buildah);
+    if (!(await succeeds(buildah, ["inspect", "--type", "image", DEBIAN]))) await makeDebian(buildah);
+    await addNode(buildah);
     return false;
   } catch (cause) {
     const text = `needs a mirror of Debian: ${cause instanceof Error ? cause.message : "failed"}`;
@@ -102,7 +106,7 @@ export async function buildArchive(RELEASE_DIR: string): Promise<void> {
 
 /** Calls `use` with the folder of a bare Debian. */
 export async function withBaseRoot<T>(use: (root: string) => Promise<T>): Promise<T> {
-  return await withRoot(await openStore(), BASE, use);
+  return await withRoot(await openStore(), DEBIAN, use);
 }
 
 async function buildOptions(folder: string): Promise<string[]> {
@@ -136,7 +140,7 @@ async function openStore(): Promise<Buildah> {
   return (await succeeds(overlay, ["info"])) ? overlay : withDriver("vfs");
 }
 
-async function makeBase(buildah: Buildah): Promise<void> {
+async function makeDebian(buildah: Buildah): Promise<void> {
   const root = mkdtempSync(path.join(CACHE, "debootstrap-"));
   try {
     await run("debootstrap", ["--variant=minbase", SUITE, root, await mirror()]);
@@ -150,10 +154,24 @@ async function makeBase(buildah: Buildah): Promise<void> {
     // Inherited by the image, and so by every pod that the controller starts from it.
     const env = Object.entries(NO_CLOUD_METADATA).map(([name, value]) => `--env=${name}=${value}`);
     await buildah("config", ...env, container);
-    await buildah("commit", "-q", "--rm", container, BASE);
+    await buildah("commit", "-q", "--rm", container, DEBIAN);
   } finally {
     rmSync(root, { recursive: true, force: true });
   }
+}
+
+/** Lays Node.js out as its official image does. */
+async function addNode(buildah: Buildah): Promise<void> {
+  const prefix = path.join(realpathSync(process.execPath), "..", "..");
+  const container = await buildah("from", "--pull-never", DEBIAN);
+  const local = path.join(await buildah("mount", container), "usr/local");
+  for (const name of ["bin/node", "include/node", "lib/node_modules/npm"])
+    cpSync(path.join(prefix, name), path.join(local, name), { recursive: true });
+  symlinkSync("../lib/node_modules/npm/bin/npm-cli.js", path.join(local, "bin/npm"));
+  // Not every installation keeps that file.
+  writeFileSync(path.join(local, "LICENSE"), "A stand-in for the licence of Node.js.\n");
+  await buildah("config", "--env=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "--cmd=node", container);
+  await buildah("commit", "-q", "--rm", container, BASE);
 }
 
 /** Where the machine itself has Debian from. */
