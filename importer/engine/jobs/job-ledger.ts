@@ -1,7 +1,7 @@
 /**
  * Tracks which jobs of a resumable import are done, saves checkpoints, and skips what an earlier run has finished.
  *
- * An image always yields the same jobs in the same order, so a checkpoint need only count the finished jobs. It also
+ * A resumed run usually plans the same jobs in the same order, so a checkpoint need only count the finished jobs. It also
  * holds two hashes. A hash of those jobs' extents proves that a resumed run has planned the same jobs. A hash of their
  * data, which a resumed run reads back from the target, proves that nothing else has written to the disk.
  */
