@@ -105,8 +105,21 @@ export function serverTlsOptions(
 function trusting(ca: string[], client: ClientCertificate | undefined): tls.ConnectionOptions {
   // All connections share one context, because parsing the system's bundle takes 60 ms.
   // As in curl and Go, a trusted certificate need not be a root.
-  const secureContext = tls.createSecureContext({ ca, allowPartialTrustChain: true, ...client });
+  const secureContext = tls.createSecureContext({
+    ca,
+    allowPartialTrustChain: true,
+    ciphers: fastestFirst(),
+    ...client,
+  });
   return { secureContext, checkServerIdentity };
+}
+
+/** Node.js's ciphers, with AES-128 first as in browsers and Go. Both ends then need about a tenth less CPU for a transfer. */
+function fastestFirst(): string {
+  const rank = (cipher: string): number => Number(cipher !== "TLS_AES_128_GCM_SHA256");
+  return tls.DEFAULT_CIPHERS.split(":")
+    .toSorted((a, b) => rank(a) - rank(b))
+    .join(":");
 }
 
 interface TrustedConnection {

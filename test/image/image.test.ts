@@ -118,7 +118,14 @@ describe("container image", { skip }, () => {
       "package.json",
     ]);
     const there = (name: string): boolean => fs.existsSync(path.join(root, name));
-    const unwanted = ["root/.npmrc", "root/.npm", "run/secrets/apt", "run/secrets/ca", "usr/local/bin/npm", "usr/bin/gcc"];
+    const unwanted = [
+      "root/.npmrc",
+      "root/.npm",
+      "run/secrets/apt",
+      "run/secrets/ca",
+      "usr/local/bin/npm",
+      "usr/bin/gcc",
+    ];
     unwanted.push("usr/lib/decant/node_modules/typescript", "usr/local/include/node", "usr/local/lib/node_modules");
     assert.deepEqual(unwanted.filter(there), []);
     const writable = execFileSync("find", [root, "-xdev", "-type", "f", "-perm", "/022"], { encoding: "utf8" });

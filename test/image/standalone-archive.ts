@@ -95,8 +95,7 @@ export function standaloneArchiveTests(): void {
   it("has the licences of Node.js, the packages and each decoder", () => {
     const list = fs.readFileSync(unpacked("licenses/npm.txt"), "utf8");
     assert.ok(fs.existsSync(unpacked("node/LICENSE")));
-    for (const name of ["commander", "koffi"])
-      assert.ok(list.includes(`\tnode_modules/${name}/LICENSE`), name);
+    for (const name of ["commander", "koffi"]) assert.ok(list.includes(`\tnode_modules/${name}/LICENSE`), name);
     for (const file of fs.readdirSync(unpacked("dist/decoders")))
       assert.equal(fs.globSync(unpacked(`licenses/${file.split(".")[0]}*`)).length, 1, file);
   });

@@ -8,7 +8,17 @@
  * as build secrets, so nothing of it is in the image.
  */
 import { execFile } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { NO_CLOUD_METADATA } from "../isolation.ts";
@@ -170,7 +180,12 @@ async function addNode(buildah: Buildah): Promise<void> {
   symlinkSync("../lib/node_modules/npm/bin/npm-cli.js", path.join(local, "bin/npm"));
   // Not every installation keeps that file.
   writeFileSync(path.join(local, "LICENSE"), "A stand-in for the licence of Node.js.\n");
-  await buildah("config", "--env=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "--cmd=node", container);
+  await buildah(
+    "config",
+    "--env=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+    "--cmd=node",
+    container,
+  );
   await buildah("commit", "-q", "--rm", container, BASE);
 }
 
