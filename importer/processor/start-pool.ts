@@ -32,7 +32,8 @@ export function startPool({ target, options, activities }: Context, jobs: Jobs, 
     threads: options.threads,
     source: file === undefined ? "stream" : isLocal ? "local" : "download",
     fileSize: file?.size,
-    output: blocks ? "compressed" : isOrdered ? "ordered" : "flat",
+    isOrdered,
+    blockSize: blocks?.size,
   });
   const rate = keepsData || isIrrevocable ? options.limitWriteRate : undefined;
   return activities.use(new JobPool(spec, plan, thread, limited(put, rate, signal, blocks?.size)));

@@ -19,10 +19,6 @@ import { MAX_EXPANSION, measureJob, splitJob } from "../jobs/split-job.ts";
 import { Decoders } from "./decoders.ts";
 import type { ThreadPlan } from "./plan-threads.ts";
 
-/** A single thread that only copies would run out of work whenever the main thread waits for a core. */
-const MIN_PARTS = 4;
-/** Two slots for each thread keep it busy, and this many more hold what is being written. */
-const SPARE_SLOTS = 2;
 const NO_SLOT = new Uint8Array(0);
 
 export class JobPool {
@@ -34,7 +30,8 @@ export class JobPool {
   readonly #put: Put;
   readonly #decoders: Decoders;
   readonly #joiner: BlockJoiner | undefined;
-  readonly #slots = new JobBuffers(2 * MIB);
+  /** Memory that is never touched costs nothing, so every slot is long enough for most parts. */
+  readonly #slots = new JobBuffers(5 * MIB);
   readonly #blocks = new JobBuffers(1);
   readonly #changed = new ChangeSignal();
   readonly #yielder = new EventLoopYielder();
@@ -68,9 +65,10 @@ export class JobPool {
     if (hasRow(job, "compressed")) this.expectDecoding();
     const needsSlots = blocks !== undefined || hasRow(job, "encoded");
     const parts = needsSlots ? splitJob(job, this.#plan.partLength, blocks?.size) : [job];
+    const most = needsSlots ? this.#plan.slots : this.#plan.plainJobs;
     let running: Promise<JobResult> | undefined;
     for (const part of parts) {
-      while (this.#error === undefined && this.#parts >= this.#mostParts(needsSlots)) await this.#changed.next();
+      while (this.#error === undefined && this.#parts >= most) await this.#changed.next();
       this.#throwIfFailed();
       running = this.#run(part, running);
       void this.#track(running, part === parts.at(-1) ? done : undefined);
@@ -109,13 +107,6 @@ export class JobPool {
     this.#error ??= new Interrupted();
     this.#changed.notify();
     await this.#decoders.close();
-  }
-
-  #mostParts(needsSlots: boolean): number {
-    const { queueDepth, partLength } = this.#plan;
-    if (!needsSlots) return Math.max(MIN_PARTS, this.threads * queueDepth);
-    // Each thread needs a block to compress, and a large one takes several parts.
-    return this.threads * (2 + Math.floor((this.#spec.blocks?.size ?? 0) / partLength)) + SPARE_SLOTS;
   }
 
   /** @param before the result of the job's earlier parts */

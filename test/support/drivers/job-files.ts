@@ -83,7 +83,12 @@ export function openJobPool({ storage, ...spec }: JobFiles["spec"], threads: num
   const thread = new Thread();
   const running = thread.keepAlive();
   const writer = new WriterHandle(thread, storage);
-  const pool = new JobPool(spec, { threads, queueDepth: 2, partLength: 2 ** 20, ...plan }, thread, put ?? writer.put);
+  const pool = new JobPool(
+    spec,
+    { threads, plainJobs: 4, slots: 6, partLength: 2 ** 20, ...plan },
+    thread,
+    put ?? writer.put,
+  );
   const close = pool.close.bind(pool);
   return Object.assign(pool, {
     close: () => Promise.all([close(), writer.close()]).then(running[Symbol.asyncDispose]),

@@ -40,7 +40,7 @@ async function piecesOf(context, jobs, isAscending) {
   const { mock } = context.mock.method(Decoders.prototype, "decode", function (...args) {
     return sleep(4 - (count++ % 4), decode.apply(this, args));
   });
-  const pool = new JobPool(spec, { threads: 1, partLength: MIB / 2 }, new Thread(), put);
+  const pool = new JobPool(spec, { threads: 1, slots: 4, partLength: MIB / 2 }, new Thread(), put);
   for (const ranges of jobs) await pool.submit(jobOf(ranges));
   await pool.finish();
   await pool.close();

@@ -170,8 +170,8 @@ describe("job pool", () => {
     }));
 
   for (const [what, [job, most]] of Object.entries({
-    "four plain jobs": [() => copy(0, 4 * KIB), 4],
-    "two slots for each thread, and two more": [() => clusters(1), 6],
+    "the planned plain jobs": [() => copy(0, 4 * KIB), 4],
+    "the planned parts with slots": [() => clusters(1), 6],
   }))
     it(`keeps at most ${what} under way`, () =>
       withJobFiles(disk, {}, async ({ spec }) => {
