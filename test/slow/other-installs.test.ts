@@ -1,8 +1,6 @@
 /**
  * The manual's other ways to install the package. Each unpacks all dependencies again, which takes a minute or more.
  */
-import assert from "node:assert/strict";
-import fs from "node:fs";
 import { describe, it } from "node:test";
 import { packedCheckout } from "../package/packed-checkout.ts";
 import { requireTools } from "../support/tools.ts";
