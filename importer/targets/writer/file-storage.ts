@@ -3,6 +3,7 @@
  */
 import fs from "node:fs";
 import { MIB } from "../../../formats/helpers/bytes.ts";
+import { orUndefined } from "../../../formats/helpers/or-undefined.ts";
 import { TargetError } from "../../errors.ts";
 import { loadKernel, type Errno, type Kernel } from "../../system/kernel.ts";
 import type { Range } from "../range-set.ts";
@@ -86,13 +87,9 @@ export class FileStorage implements Storage {
     return this.#kernel === undefined ? "ENOSYS" : this.#kernel.fallocate(this.#spec.fd, "allocate", 0, size);
   }
 
-  /** Only saves space, so a refusal, as by a limit on file sizes, is ignored. */
+  /** Only saves space, so a refusal, as by a limit on file sizes, is ignored. A write reports any error that matters. */
   extend(size: number): void {
-    try {
-      fs.ftruncateSync(this.#spec.fd, size);
-    } catch {
-      // A write reports any error that matters.
-    }
+    orUndefined(() => fs.ftruncateSync(this.#spec.fd, size));
   }
 
   resize(size: number): void {

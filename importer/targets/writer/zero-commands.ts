@@ -37,11 +37,6 @@ export class ZeroCommands {
     else this.#methods = ["punch-hole", "zero-out"];
   }
 
-  /** The methods that may still work, best first. */
-  get methods(): readonly string[] {
-    return this.#methods;
-  }
-
   /**
    * @param mayAllocate if false, only hole punching is tried
    * @returns false if no method works; part of the range may be zeroed already

@@ -39,7 +39,6 @@ function loggingKernel(calls: Calls, answers: Partial<Pick<Kernel, "fallocate" |
 interface Zeroed {
   readonly calls: Calls;
   readonly answer: boolean;
-  readonly methods: readonly string[];
   readonly after: Buffer;
   readonly expected: Buffer;
 }
@@ -79,7 +78,7 @@ async function zeroRange(kernelFor: (calls: Calls) => Kernel | undefined, option
       for (let i = 0; i < times; i++) answer = zeroing.zero(start, length);
       if (answer) expected.fill(0, start, start + length);
       fs.fsyncSync(fd);
-      return { calls, answer, methods: zeroing.methods, after: fs.readFileSync(device), expected };
+      return { calls, answer, after: fs.readFileSync(device), expected };
     } finally {
       fs.closeSync(fd);
     }
@@ -127,7 +126,6 @@ describe("ZeroCommands", { skip }, () => {
     const result = await zeroRange((log) => loggingKernel(log, none), { times: 3 });
     assert.equal(result.answer, false);
     assert.equal(result.calls.length, 2);
-    assert.deepEqual(result.methods, []);
   });
 
   it("returns false without kernel calls", async () => {
