@@ -41,7 +41,7 @@ export interface DiskOutlet {
    */
   readonly zeros?: Pick<Target["zeros"], "wantsAhead" | "ahead">;
   /** Receives an estimate of the disk's total bytes of data, used to show progress until all tables are read. */
-  expect?(dataBytes: number): void;
+  estimateData?(dataBytes: number): void;
 }
 
 /** The part of an outlet that a download uses. */

@@ -33,7 +33,7 @@ export class FileWriter {
    */
   async write(fd: number, member: Member, signal: AbortSignal): Promise<number> {
     const { size, extents } = member;
-    this.#storage.thread.expect(size);
+    this.#storage.thread.announceWork(size);
     // A small file is written where it is created, since handing it over would take longer than the write.
     const inline = size < PIECE_LENGTH ? this.#inline : undefined;
     try {

@@ -7,7 +7,7 @@ import { digestDiffers } from "../../formats/archives/ova-package.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { interruptible } from "../system/event-loop-yielder.ts";
 import { readPieces } from "../io/disk-reader.ts";
-import { piecesOf } from "../targets/range-set.ts";
+import { splitRanges } from "../targets/range-set.ts";
 import type { LateManifest } from "../unwrap/manifest-check.ts";
 import { readBack } from "../targets/target-reader.ts";
 import { withProgress } from "./read-back.ts";
@@ -99,6 +99,6 @@ async function* withShortHoles(
 }
 
 function* holes(start: number, end: number): Generator<DiskPiece> {
-  for (const [from, to] of piecesOf([[start, end]], zeros.length))
+  for (const [from, to] of splitRanges([[start, end]], zeros.length))
     yield { offset: from, length: to - from, bytes: undefined };
 }

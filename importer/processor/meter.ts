@@ -74,7 +74,7 @@ export class Meter {
     const disk = (this.#disk = { outlet, dataBytes: virtualSize, expected: Infinity, share: 0 });
     return {
       ...outlet,
-      expect: (dataBytes) => void (disk.expected = Math.ceil(dataBytes)),
+      estimateData: (dataBytes) => void (disk.expected = Math.ceil(dataBytes)),
       zero(offset, length) {
         disk.dataBytes -= length;
         outlet.zero(offset, length);

@@ -13,10 +13,10 @@ export const NULL_TARGET = "null:";
 
 const DISCARD: DiskWriter = { write: nothing, drain: nothing, resize: nothing, flush: nothing };
 
-/** @param local gets the data, which cannot be read back */
-export function openNullTarget(local = DISCARD): Owned<BareTarget> {
+/** @param sink gets the data, which cannot be read back */
+export function openNullTarget(sink = DISCARD): Owned<BareTarget> {
   const thread = new Thread();
-  const writer = new WriterHandle(thread, { kind: "local", writer: local });
+  const writer = new WriterHandle(thread, { kind: "main-thread", writer: sink });
   return {
     kind: "null",
     name: NULL_TARGET,

@@ -69,11 +69,9 @@ export function openTarget(place: string | Pipe, options: TargetOptions = {}): O
   const output = chooseOutput(options);
   const { layout = { hasOverlays: false, threads: 1, libraries: "auto" } } = options;
   if (typeof place !== "string" || place === NULL_TARGET) {
-    const storage = typeof place === "string" ? openNullTarget() : place.open(options.unflushedBytes === undefined);
-    reportUnmet(storage, options);
-    return place === NULL_TARGET
-      ? storage
-      : inFormat(storage, output, { ...layout, scratch: layout.scratch ?? os.tmpdir() });
+    const bare = typeof place === "string" ? openNullTarget() : place.open(options.unflushedBytes === undefined);
+    reportUnmet(bare, options);
+    return place === NULL_TARGET ? bare : inFormat(bare, output, { ...layout, scratch: layout.scratch ?? os.tmpdir() });
   }
   if (isBareDisk(output.format)) return openRaw(place, options);
   const stat = statTarget(place);

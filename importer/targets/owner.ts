@@ -46,7 +46,7 @@ export async function withTarget<T>(
   const stopWriters = (): void => thread.handles.forEach((handle) => handle.stop());
   try {
     using _abortListener = addAbortListener(signal, stopWriters);
-    thread.expect(expectedBytes);
+    thread.announceWork(expectedBytes);
     return await body();
   } catch (error) {
     failed.add(target);

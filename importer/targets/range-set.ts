@@ -64,8 +64,8 @@ export class RangeSet {
   }
 }
 
-/** Cuts ranges into pieces of at most `length` bytes. */
-export function* piecesOf(ranges: Iterable<Range>, length: number): Generator<Range> {
+/** Cuts ranges into ranges of at most `length` bytes. */
+export function* splitRanges(ranges: Iterable<Range>, length: number): Generator<Range> {
   for (const [start, end] of ranges)
     for (let at = start; at < end; at += length) yield [at, Math.min(end, at + length)];
 }

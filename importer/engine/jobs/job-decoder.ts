@@ -61,7 +61,7 @@ export class JobDecoder {
     this.#sums = spec.sums && new DiskSums(spec.sums, chooseCrc32({ decoders: spec.libraries }));
   }
 
-  /** @param slot shared memory of the job's `slotLength` @throws FormatError FORMAT_CORRUPT */
+  /** @param slot shared memory of the job's `bytesForSlot` @throws FormatError FORMAT_CORRUPT */
   decode(job: Job, slot: Uint8Array): Decoded {
     [this.#decoded, this.#room] = [nothing(job.needsCrc === true), slot];
     for (let row = 0; row < job.items.length / ITEM_FIELDS; step(this.#control))

@@ -59,12 +59,12 @@ export class JobPlanner {
   /** Yields the batch's jobs in host order, and leaves the planner empty. */
   *jobs(): Generator<FileJob> {
     let run = new ReadGroup(this.#hostSize, this.#runLength);
-    for (const piece of this.pieces(this.#runLength, this.hostOrder())) {
-      if (!run.takes(piece)) {
+    for (const item of this.cutItems(this.#runLength, this.hostOrder())) {
+      if (!run.takes(item)) {
         yield run.job();
         run = new ReadGroup(this.#hostSize, this.#runLength);
       }
-      run.add(piece);
+      run.add(item);
     }
     if (!run.isEmpty) yield run.job();
   }
@@ -73,30 +73,30 @@ export class JobPlanner {
    * Yields the batch as rows that each fit into a job, and leaves the planner empty. A row is valid until the next one.
    * @param order default: as the extents were added
    */
-  *pieces(runLength = this.#runLength, order?: Uint32Array): Generator<Float64Array> {
+  *cutItems(runLength = this.#runLength, order?: Uint32Array): Generator<Float64Array> {
     // Reuse one array for all extents, since an object for each would grow the heap by megabytes.
-    const piece = new Float64Array(ITEM_FIELDS);
+    const item = new Float64Array(ITEM_FIELDS);
     for (let index = 0; index < this.#count; index++) {
       for (let at = 0, isLast = false; !isLast; at += runLength) {
-        isLast = this.#copyPiece(order?.[index] ?? index, at, runLength, piece);
-        yield piece;
+        isLast = this.#copyItem(order?.[index] ?? index, at, runLength, item);
+        yield item;
       }
     }
     this.#count = 0;
   }
 
   /**
-   * Fills `piece` with the part of the extent in `row` that starts `at` bytes into it. A plain extent is cut into
-   * pieces of at most `runLength` bytes; an encoded extent is always one piece.
-   * @returns whether this is the extent's last piece
+   * Fills `item` with the part of the extent in `row` that starts `at` bytes into it. A plain extent is cut into
+   * items of at most `runLength` bytes; an encoded extent is always one item.
+   * @returns whether this is the extent's last item
    */
-  #copyPiece(row: number, at: number, runLength: number, piece: Float64Array): boolean {
-    for (let field = 0; field < ITEM_FIELDS; field++) piece[field] = this.#items[row * ITEM_FIELDS + field] ?? 0;
-    const length = piece[ITEM.length] ?? 0;
-    if (piece[ITEM.encoding] !== PLAIN || length <= runLength) return true;
-    piece[ITEM.offset] = (piece[ITEM.offset] ?? 0) + at;
-    piece[ITEM.storedAt] = (piece[ITEM.storedAt] ?? 0) + at;
-    piece[ITEM.length] = piece[ITEM.storedLength] = Math.min(runLength, length - at);
+  #copyItem(row: number, at: number, runLength: number, item: Float64Array): boolean {
+    for (let field = 0; field < ITEM_FIELDS; field++) item[field] = this.#items[row * ITEM_FIELDS + field] ?? 0;
+    const length = item[ITEM.length] ?? 0;
+    if (item[ITEM.encoding] !== PLAIN || length <= runLength) return true;
+    item[ITEM.offset] = (item[ITEM.offset] ?? 0) + at;
+    item[ITEM.storedAt] = (item[ITEM.storedAt] ?? 0) + at;
+    item[ITEM.length] = item[ITEM.storedLength] = Math.min(runLength, length - at);
     return at + runLength >= length;
   }
 
@@ -137,7 +137,7 @@ class ReadGroup {
     const start = item[ITEM.storedAt] ?? 0;
     const end = start + (item[ITEM.storedLength] ?? 0);
     // Extents are sorted by host offset, but `item` can still start before this run. That happens if its extent
-    // overlaps a long extent in the file: the long extent was cut into pieces, and this run starts at a later piece.
+    // overlaps a long extent in the file: the long extent was cut into items, and this run starts at a later item.
     if (start < this.#start) return false;
     const longest = item[ITEM.encoding] === PLAIN ? this.#runLength : ENCODED_RUN_LENGTH;
     return start - this.#end <= MAX_READ_GAP && Math.max(end, this.#end) - this.#start <= longest;

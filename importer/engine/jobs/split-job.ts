@@ -34,7 +34,7 @@ export function splitJob(job: Job, length: number, blockSize = 1): Job[] {
 }
 
 /** The bytes of the disk that a job covers, and the memory that it needs beside its input. */
-export function measureJob({ items }: Job, compresses: boolean): { length: number; slotLength: number } {
+export function measureJob({ items }: Job, compresses: boolean): { length: number; bytesForSlot: number } {
   let [length, decoded, unused] = [0, 0, 0];
   for (let row = 0; row < items.length / ITEM_FIELDS; row++) {
     const wanted = itemField(items, row, ITEM.length);
@@ -44,5 +44,5 @@ export function measureJob({ items }: Job, compresses: boolean): { length: numbe
     // A cluster is decoded whole, even if only a part of it is kept.
     unused = Math.max(unused, itemField(items, row, ITEM.decodedLength) - wanted);
   }
-  return { length, slotLength: decoded + unused + (compresses ? Math.ceil(MAX_EXPANSION * length) : 0) };
+  return { length, bytesForSlot: decoded + unused + (compresses ? Math.ceil(MAX_EXPANSION * length) : 0) };
 }

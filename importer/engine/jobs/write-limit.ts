@@ -5,7 +5,7 @@ import { performance } from "node:perf_hooks";
 import { alignUp, KIB } from "../../../formats/helpers/bytes.ts";
 import { systemClock } from "../../http/timing/clock.ts";
 import { RateLimit } from "../../http/timing/rate-limit.ts";
-import { piecesOf } from "../../targets/range-set.ts";
+import { splitRanges } from "../../targets/range-set.ts";
 import type { Piece } from "../../targets/writer/disk-writer.ts";
 import type { Put, PutResult } from "../../targets/writer/writer-handle.ts";
 
@@ -15,7 +15,7 @@ export function limited(put: Put, bytesPerSecond: number | undefined, signal: Ab
   const cut = (piece: Piece): Piece[] =>
     piece.isCompressed || piece.origin
       ? [piece]
-      : Array.from(piecesOf([[0, piece.bytes.length]], alignUp(pace.pieceLength, 64 * KIB)), ([start, end]) => ({
+      : Array.from(splitRanges([[0, piece.bytes.length]], alignUp(pace.pieceLength, 64 * KIB)), ([start, end]) => ({
           offset: piece.offset + start,
           bytes: piece.bytes.subarray(start, end),
         }));

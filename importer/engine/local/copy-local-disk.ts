@@ -36,16 +36,16 @@ export async function copyLocalDisk(
     const length =
       outlet.pool.threads === 1 && outlet.isOrdered !== true ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
     const order = options.fileOrder === true ? planner.hostOrder() : undefined;
-    await reader.run(localJobs(planner.pieces(length, order), file.size, length, options.fileOrder));
+    await reader.run(localJobs(planner.cutItems(length, order), file.size, length, options.fileOrder));
   };
   const holes = dataRanges(file, outlet.minHoleLength);
   let listedBytes = 0;
-  let needsTotal = outlet.expect !== undefined;
+  let needsTotal = outlet.estimateData !== undefined;
   for await (const extents of extentsAhead(image, file)) {
     for (const extent of extents) {
       for (const part of holes.split(extent)) {
         if (planner.isFull && needsTotal) {
-          outlet.expect?.(listedBytes + (await dataBytesFrom(part.offset, { image, file, holes }, yieldTurn)));
+          outlet.estimateData?.(listedBytes + (await dataBytesFrom(part.offset, { image, file, holes }, yieldTurn)));
           needsTotal = false;
         }
         // Inline data is written at once, and would overtake the batch.

@@ -31,31 +31,31 @@ export interface LocalJob {
 }
 
 /**
- * @param pieces   rows of a job, in the order of writing
+ * @param cutItems rows of a job, in the order of writing
  * @param hostSize length of the image file; no job reads past it
- * @param fileOrder the pieces are sorted by their place in the file, so no other job of their batch reads their gaps
+ * @param fileOrder the items are sorted by their place in the file, so no other job of their batch reads their gaps
  */
 export function* localJobs(
-  pieces: Iterable<Float64Array>,
+  cutItems: Iterable<Float64Array>,
   hostSize: number,
   runLength = RUN_LENGTH,
   fileOrder = false,
 ): Generator<LocalJob> {
   const items = new Float64Array(MAX_ROWS * ITEM_FIELDS);
   let [rows, length, hostEnd] = [0, 0, 0];
-  for (const piece of pieces) {
-    const start = itemField(piece, 0, ITEM.storedAt);
+  for (const item of cutItems) {
+    const start = itemField(item, 0, ITEM.storedAt);
     // The row of an extent that the file cuts short is short too. Otherwise it would get the next read's bytes.
-    const stored = Math.max(0, Math.min(itemField(piece, 0, ITEM.storedLength), hostSize - start));
+    const stored = Math.max(0, Math.min(itemField(item, 0, ITEM.storedLength), hostSize - start));
     const gap = start > hostEnd && start - hostEnd < GAP_LIMIT ? start - hostEnd : 0;
-    const longest = piece[ITEM.encoding] === PLAIN ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
+    const longest = item[ITEM.encoding] === PLAIN ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
     if (rows === MAX_ROWS || (rows > 0 && length + gap + stored > longest)) {
       yield placeReads(items.slice(0, rows * ITEM_FIELDS), runLength, fileOrder);
       rows = 0;
     }
     length = rows === 0 ? stored : length + gap + stored;
     hostEnd = start + stored;
-    items.set(piece, rows * ITEM_FIELDS);
+    items.set(item, rows * ITEM_FIELDS);
     items[rows++ * ITEM_FIELDS + ITEM.storedLength] = stored;
   }
   if (rows > 0) yield placeReads(items.slice(0, rows * ITEM_FIELDS), runLength, fileOrder);

@@ -49,7 +49,7 @@ export class RemoteCopier {
         this.#sweep.add(data);
       }
       if (this.#storedBytes > 0)
-        this.#outlet.expect?.(this.#diskBytes * Math.max(1, this.#file.size / this.#storedBytes));
+        this.#outlet.estimateData?.(this.#diskBytes * Math.max(1, this.#file.size / this.#storedBytes));
       await this.#sweep.settle();
       await this.#outlet.settle();
       await this.#yieldTurn();

@@ -19,10 +19,10 @@ import { splitBlock } from "./split-block.ts";
 const WINDOW = 64 * MIB;
 
 /**
- * A range to download, with its jobs. All jobs of a VHD block form one piece, so that a single response delivers the
+ * A range to download, with its jobs. All jobs of a VHD block form one span, so that a single response delivers the
  * block's bitmap and then its data.
  */
-interface JobPiece extends Span {
+interface JobSpan extends Span {
   readonly bitmapLength: number;
   readonly parts: readonly Part[];
 }
@@ -32,7 +32,7 @@ interface Part {
   readonly entry: LedgerEntry | undefined;
 }
 
-export class JobDownload implements PieceSink<JobPiece> {
+export class JobDownload implements PieceSink<JobSpan> {
   readonly window = WINDOW;
   readonly #downloader: PieceDownloader;
   readonly #outlet: CopyOutlet;
@@ -50,17 +50,17 @@ export class JobDownload implements PieceSink<JobPiece> {
    */
   async run(jobs: IterableIterator<FileJob>, yieldTurn: () => Promise<void>): Promise<void> {
     await this.#outlet.settle();
-    const repeated: JobPiece[] = [];
+    const repeated: JobSpan[] = [];
     while (this.#outlet.ledger?.isReadingBack === true) {
       const next = jobs.next();
       if (next.done === true) break;
-      repeated.push(...this.#pieces([next.value]));
+      repeated.push(...this.#spans([next.value]));
       await yieldTurn();
     }
-    await this.#downloader.download(this.#pieces(jobs, repeated), this);
+    await this.#downloader.download(this.#spans(jobs, repeated), this);
   }
 
-  *#pieces(jobs: Iterable<FileJob>, first: readonly JobPiece[] = []): Generator<JobPiece> {
+  *#spans(jobs: Iterable<FileJob>, first: readonly JobSpan[] = []): Generator<JobSpan> {
     yield* first;
     const { ledger } = this.#outlet;
     for (const job of jobs) {
@@ -79,12 +79,12 @@ export class JobDownload implements PieceSink<JobPiece> {
     }
   }
 
-  admits({ parts }: JobPiece): boolean {
+  admits({ parts }: JobSpan): boolean {
     const entry = parts[0]?.entry;
     return entry === undefined || this.#outlet.ledger?.admits(entry) !== false;
   }
 
-  skips({ parts }: JobPiece): boolean {
+  skips({ parts }: JobSpan): boolean {
     return parts.every(({ job }) => this.#outlet.skipsFrom?.(lowestOffset(job)));
   }
 
@@ -95,7 +95,7 @@ export class JobDownload implements PieceSink<JobPiece> {
     await Promise.race([changed, pool.waitForJob().then((wasBusy) => (wasBusy ? undefined : changed))]);
   }
 
-  async take({ offset, bitmapLength, parts }: JobPiece, fill: FillPiece): Promise<void> {
+  async take({ offset, bitmapLength, parts }: JobSpan, fill: FillPiece): Promise<void> {
     const bitmap = new Uint8Array(bitmapLength);
     if (bitmapLength > 0) await fill(bitmap);
     for (const part of parts) {

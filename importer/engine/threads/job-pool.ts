@@ -111,9 +111,9 @@ export class JobPool {
 
   /** @param before the result of the job's earlier parts */
   async #run(part: Job, before?: Promise<JobResult>): Promise<JobResult> {
-    const { length, slotLength } = measureJob(part, this.#spec.blocks !== undefined);
-    const slot = slotLength === 0 ? NO_SLOT : this.#slots.take(slotLength);
-    if (slot !== NO_SLOT) this.#thread.expect(length);
+    const { length, bytesForSlot } = measureJob(part, this.#spec.blocks !== undefined);
+    const slot = bytesForSlot === 0 ? NO_SLOT : this.#slots.take(bytesForSlot);
+    if (slot !== NO_SLOT) this.#thread.announceWork(length);
     const decoding = this.#decoders.decode(part, slot);
     await this.#write(decoding.then(({ pieces }) => pieces));
     const [{ zeroRanges, crc, counters }, earlier] = await Promise.all([decoding, before]);

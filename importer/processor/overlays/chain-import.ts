@@ -228,7 +228,7 @@ class ChainImport implements Import {
   /** The target's writer, and so its thread, must last from the base to the last overlay. */
   #keepThread(target: AnyTarget): Owned<Target> {
     if (!holdsDisk(target)) throw new Error("overlays need a disk as their target");
-    target.thread.expect(this.#chain.overlays.reduce((sum, { size = Infinity }) => sum + size, 0));
+    target.thread.announceWork(this.#chain.overlays.reduce((sum, { size = Infinity }) => sum + size, 0));
     this.#threads.use(target.thread.keepAlive());
     return target;
   }

@@ -42,8 +42,8 @@ export class Thread {
     return { [Symbol.asyncDispose]: async () => void (--this.#keepers === 0 && (await this.end())) };
   }
 
-  /** Announces work on so many bytes. */
-  expect(bytes: number): void {
+  /** Starts the worker once enough bytes have been announced. Until then, calls run on the main thread. */
+  announceWork(bytes: number): void {
     this.#work += bytes;
     if (this.#work > THREAD_LIMITS.inlineBytes) this.start();
   }

@@ -158,7 +158,7 @@ export class BlockDeviceTarget implements Owned<BareTarget> {
     this.#putRecord(RECORD_BEHIND_MARK);
     this.#flusher.start(plan);
     // The holes of even a small image may have to be written.
-    this.thread.expect(virtualSize ?? Infinity);
+    this.thread.announceWork(virtualSize ?? Infinity);
   }
 
   reach(size: number): void {

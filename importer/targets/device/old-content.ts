@@ -7,7 +7,7 @@ import { alignDown, alignUp, isZero, MIB } from "../../../formats/helpers/bytes.
 import { runAhead } from "../../io/read-ahead.ts";
 import { alignedBuffer } from "../../system/direct-io.ts";
 import { PAGE } from "../../system/page-aligned.ts";
-import { piecesOf, type Range } from "../range-set.ts";
+import { splitRanges, type Range } from "../range-set.ts";
 
 /** Matches the size of Node.js's thread pool, which runs the reads. */
 const READS_IN_FLIGHT = 4;
@@ -40,6 +40,6 @@ export function dataFinder(fd: number, sectorSize: number): (ranges: readonly Ra
       const hasData = result?.bytesRead !== length || !isZero(buffer, start - from, end - from);
       return { length: end - start, hasData };
     };
-    for await (const { result } of runAhead(piecesOf(ranges, READ_LENGTH), check, READS_IN_FLIGHT)) yield result;
+    for await (const { result } of runAhead(splitRanges(ranges, READ_LENGTH), check, READS_IN_FLIGHT)) yield result;
   };
 }

@@ -137,7 +137,7 @@ export class FileTarget implements Owned<BareTarget> {
     const isNew = isUnflushed && !fs.existsSync(osPath(this.#finalPath));
     if (isNew && plan.isAscending && virtualSize !== undefined && tuningOf(this.#spec).allocatesFirst)
       this.writer.spec = { storage: { ...this.#spec, allocatesFirst: true } };
-    if (this.#options.preallocate !== "off") this.thread.expect(virtualSize ?? Infinity);
+    if (this.#options.preallocate !== "off") this.thread.announceWork(virtualSize ?? Infinity);
     // A stream's size is known only at its end, so reserve one byte for now. That shows whether fallocate works, or
     // whether the file has to be preallocated by writing zeros.
     await this.#space.reserve(virtualSize ?? 1);

@@ -12,8 +12,8 @@ import { FileStorage, type FileSpec } from "./file-storage.ts";
 import { flatEncoder, SequentialWriter } from "./sequential-writer.ts";
 import { TableWriter } from "./table-writer.ts";
 
-/** `local` is for what cannot be sent to a thread, such as a stream. It stays on the main thread. */
-export type StorageSpec = FileSpec | DeviceSpec | { readonly kind: "local"; readonly writer: DiskWriter };
+/** `main-thread` is for what cannot be sent to a thread, such as a stream. */
+export type StorageSpec = FileSpec | DeviceSpec | { readonly kind: "main-thread"; readonly writer: DiskWriter };
 
 export interface FormatSpec extends Omit<Output, "format"> {
   /** The index in the registry of output formats. */
@@ -36,15 +36,15 @@ export interface WriterSpec {
 export function openWriter({ storage, format }: WriterSpec, control: Control, kernel?: Kernel): DiskWriter {
   const open = (spec: FileSpec | DeviceSpec): Storage =>
     spec.kind === "device" ? new DeviceStorage(spec, kernel) : new FileStorage(spec, kernel);
-  if (format === undefined) return storage.kind === "local" ? storage.writer : open(storage);
+  if (format === undefined) return storage.kind === "main-thread" ? storage.writer : open(storage);
   const { options, compression, size, fileName, staging } = format;
   const described = outputFormats[format.format] as OutputFormat;
   const { layout } = described;
   if (layout.kind !== "table") {
     const encoder = layout.kind === "flat" ? flatEncoder(layout) : layout.open(options, fileName);
-    return new SequentialWriter(storage.kind === "local" ? storage.writer : open(storage), encoder, size);
+    return new SequentialWriter(storage.kind === "main-thread" ? storage.writer : open(storage), encoder, size);
   }
-  if (storage.kind === "local") throw new Error("a table needs a storage that can be read back");
+  if (storage.kind === "main-thread") throw new Error("a table needs a storage that can be read back");
   const sizes = { size, maxSize: described.maxSize(options) };
   const staged = staging && { storage: open(staging.file), threads: staging.threads };
   return new TableWriter(open(storage), layout.open(options, compression), sizes, control, staged);

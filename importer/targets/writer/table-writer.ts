@@ -9,7 +9,7 @@ import { alignDown, alignUp, isZero, MIB } from "../../../formats/helpers/bytes.
 import type { StoredBlock, Structure, Table } from "../../../formats/output/table.ts";
 import { runAhead } from "../../io/read-ahead.ts";
 import { step, type Control } from "../../system/threads/request.ts";
-import { piecesOf, type Range } from "../range-set.ts";
+import { splitRanges, type Range } from "../range-set.ts";
 import { MAX_RANGES } from "../zero-ranges.ts";
 import { BlockMap } from "./block-map.ts";
 import { compact } from "./compact.ts";
@@ -139,12 +139,12 @@ export class TableWriter implements DiskWriter {
       return file.read(into, hostOffset);
     };
     const hasData = (host: number): boolean =>
-      piecesOf([[0, blockSize]], MIB).some(([at]) => !isZero(read(wanted, host + at)));
+      splitRanges([[0, blockSize]], MIB).some(([at]) => !isZero(read(wanted, host + at)));
     const copyBlock = (from: number, to: number): void => {
       file.drain();
       if (blockPrefix !== undefined) file.write(blockPrefix, to - blockPrefix.length);
       // The holes of a large block stay holes.
-      for (const [at] of piecesOf([[0, blockSize]], MIB))
+      for (const [at] of splitRanges([[0, blockSize]], MIB))
         if (!read(wanted, from + at).equals(read(present, to + at))) file.write(wanted, to + at);
     };
     this.#start += alignUp(Math.max(0, this.#table.dataStart(this.#size) - first), stride);

@@ -4,7 +4,7 @@
 import type { Kernel } from "../../system/kernel.ts";
 import { Hosted } from "../../system/threads/hosted.ts";
 import { Thread } from "../../system/threads/thread.ts";
-import { piecesOf, type Range } from "../range-set.ts";
+import { splitRanges, type Range } from "../range-set.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
 import type { DiskWriter, Piece } from "./disk-writer.ts";
 import { openWriter, type StorageSpec, type WriterSpec } from "./open-writer.ts";
@@ -25,7 +25,7 @@ export class WriterHandle<Writer extends DiskWriter = DiskWriter> extends Hosted
   bytesSent = 0;
 
   constructor(thread: Thread, storage: StorageSpec, kernel?: Kernel) {
-    const host = storage.kind === "local" ? new Thread(thread) : thread;
+    const host = storage.kind === "main-thread" ? new Thread(thread) : thread;
     super(host, "writer", { storage }, (spec, control) => openWriter(spec, control, kernel) as Writer);
   }
 
@@ -61,7 +61,7 @@ export class WriterHandle<Writer extends DiskWriter = DiskWriter> extends Hosted
   }
 
   async *writeZeros(range: Range): AsyncGenerator<ZeroStep, void> {
-    for (const [start, end] of piecesOf([range], ZEROS.length)) {
+    for (const [start, end] of splitRanges([range], ZEROS.length)) {
       await this.queue(["write", ZEROS.subarray(0, end - start), start], end - start);
       this.bytesSent += end - start;
       yield ["written", end - start];

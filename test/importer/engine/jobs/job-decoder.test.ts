@@ -21,7 +21,7 @@ const control = { stopped: new Int32Array(1) };
 function execute(image: Uint8Array, job: Job, options: JobFilesOptions = {}) {
   return withJobFiles(image, options, ({ spec, target }) => {
     using decoder = new JobDecoder(spec, control);
-    const result = decoder.decode(job, new Uint8Array(measureJob(job, false).slotLength));
+    const result = decoder.decode(job, new Uint8Array(measureJob(job, false).bytesForSlot));
     for (const { bytes, offset } of result.pieces) fs.writeSync(spec.storage.fd, bytes, 0, bytes.length, offset);
     return { result, totals: result.counters, target: target() };
   });

@@ -13,7 +13,7 @@ function plan(places, hostSize = Infinity) {
   const planner = new JobPlanner(hostSize, RUN_LENGTH, places.length);
   let end = 0;
   for (const [hostOffset, length] of places) planner.add(plain((end += length) - length, length, hostOffset));
-  return [...localJobs(planner.pieces(), hostSize)];
+  return [...localJobs(planner.cutItems(), hostSize)];
 }
 
 const strided = (count, length, stride) => Array.from({ length: count }, (_, index) => [index * stride, length]);
