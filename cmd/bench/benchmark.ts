@@ -56,7 +56,9 @@ export async function benchmark(
       ? options.sources
       : await sampleSources(scratch, options.peers !== undefined, cleanup, io);
   const cases = await Array.fromAsync(sources, (source) => prepareCase(source, sink.kind, options, io));
-  const rules = { sink, scratch, runs, warmup, decant: launcher(), env, signal, say };
+  // This Node.js may have been found beside the command's link, which the runs do not use.
+  const PATH = [env["PATH"] ?? "/usr/bin:/bin", path.dirname(process.execPath)].join(":");
+  const rules = { sink, scratch, runs, warmup, decant: launcher(), env: { ...env, PATH }, signal, say };
   for (const benchCase of cases.filter(isDownloaded))
     io.stderr.write(downloadNotice(benchCase, countRuns(benchCase, rules)));
   const works = await Array.fromAsync(cases, (benchCase) => race(benchCase, rules));
