@@ -58,10 +58,11 @@ describe("verification of a source that is read once", () => {
         const { fsyncSync } = fs;
         using stack = new DisposableStack();
         const storage = stack.adopt(fs.openSync(backing, "r+"), fs.closeSync);
-        t.mock.method(fs, "fsyncSync", (fd) => {
-          fsyncSync(fd);
-          fs.writeSync(storage, Buffer.of(~disk.readUInt8(at)), 0, 1, at);
-        });
+        const damage = () => fs.writeSync(storage, Buffer.of(~disk.readUInt8(at)), 0, 1, at);
+        // The main thread flushes the first MiB, and the target's thread all other data.
+        t.mock.method(fs, "fsyncSync", (fd) => (fsyncSync(fd), damage()));
+        const flush = target.flush.bind(target);
+        t.mock.method(target, "flush", (...args) => flush(...args).then(damage));
         const source = openReadable(Readable.from(disk));
         const run = new DataProcessor(
           source,

@@ -35,16 +35,18 @@ async function piecesOf(context, jobs, isAscending) {
     return {};
   };
   const spec = { blocks: { ...BLOCKS, isAscending }, skipsZeros: true, libraries: "portable" };
-  const decode = Reflect.get(Decoders.prototype, "decode");
   let count = 0;
-  const { mock } = context.mock.method(Decoders.prototype, "decode", function (...args) {
-    return sleep(4 - (count++ % 4), decode.apply(this, args));
-  });
+  for (const name of ["decode", "compress"]) {
+    const method = Reflect.get(Decoders.prototype, name);
+    context.mock.method(Decoders.prototype, name, function (...args) {
+      return sleep(4 - (count++ % 4), method.apply(this, args));
+    });
+  }
   const pool = new JobPool(spec, { threads: 1, slots: 4, partLength: MIB / 2 }, new Thread(), put);
   for (const ranges of jobs) await pool.submit(jobOf(ranges));
   await pool.finish();
   await pool.close();
-  mock.restore();
+  context.mock.restoreAll();
   return pieces;
 }
 

@@ -196,6 +196,16 @@ describe("job pool", () => {
       assert.equal(puts, before);
     }));
 
+  it("writes no job that was already decoded when it was closed", () =>
+    withJobFiles(disk, {}, async ({ spec }) => {
+      const closings = [];
+      const pool = openJobPool(spec, 1, {}, async () => (closings.push(pool.close()), {}));
+      for (let i = 0; i < 3; i++) pool.submitNow(copy(i * KIB, KIB), () => undefined);
+      await assert.rejects(pool.drain(), Interrupted);
+      await Promise.all([...closings, sleep(20)]);
+      assert.equal(closings.length, 1);
+    }));
+
   it("reports a write error with its errno", async () => {
     await withJobFiles(disk, {}, async ({ spec }) => {
       const pool = openJobPool({ ...spec, storage: { ...spec.storage, fd: 1_000_000 } }, 2);
