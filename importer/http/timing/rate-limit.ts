@@ -44,7 +44,7 @@ export class RateLimit {
   throttle(clock: Clock): Throttle {
     return {
       pieceLength: this.pieceLength,
-      taken: (bytes, signal) => clock.delay(this.reserve(bytes, Number(clock.ticks()) / 1e6), signal),
+      taken: (bytes, signal) => this.#wait(bytes, clock, signal),
     };
   }
 
@@ -53,11 +53,7 @@ export class RateLimit {
     setMaxListeners(0, signal); // each pending read waits on it
     return {
       pieceLength: this.pieceLength,
-      take: async (bytes) => {
-        const ms = this.reserve(bytes, Number(clock.ticks()) / 1e6);
-        // A timer takes at least a millisecond, which would slow down thousands of small reads. The debt stays reserved.
-        if (ms >= 1) await sleep(ms, clock, signal);
-      },
+      take: (bytes) => this.#wait(bytes, clock, signal),
     };
   }
 
@@ -73,5 +69,11 @@ export class RateLimit {
     this.#totalMs += ms;
     this.#reservedUntilMs = extendReservation(this.#reservedUntilMs, ms, nowMs);
     return Math.max(0, this.#reservedUntilMs - nowMs);
+  }
+
+  async #wait(bytes: number, clock: Clock, signal: AbortSignal): Promise<void> {
+    const ms = this.reserve(bytes, Number(clock.ticks()) / 1e6);
+    // A timer takes at least a millisecond, which would slow down thousands of small reads. The debt stays reserved.
+    if (ms >= 1) await sleep(ms, clock, signal);
   }
 }

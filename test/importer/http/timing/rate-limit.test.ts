@@ -27,6 +27,14 @@ describe("RateLimit", () => {
     assert.deepEqual([new RateLimit(8000).pieceLength, new RateLimit(1).pieceLength], [1000, 1]);
   });
 
+  it("starts a timer only once small reads owe a millisecond", async () => {
+    const delays = [];
+    const clock = { ticks: () => 0n, delay: async (ms) => void delays.push(ms) };
+    const { taken } = new RateLimit(4000).throttle(clock);
+    for (let i = 0; i < 5; i++) await taken(1, new AbortController().signal);
+    assert.deepEqual(delays, [1, 1.25]);
+  });
+
   it("throttles all requests of a client, in short delays", async () => {
     const bytes = Buffer.alloc(300_000, 1);
     await withServer({ bytes }, async ({ origin }) => {

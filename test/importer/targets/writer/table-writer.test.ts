@@ -35,7 +35,7 @@ for (const [work, compression] of Object.entries({ "closing gaps": undefined, "c
       const format = { ...output, format: outputFormats.indexOf(output.format), size, fileName: "", staging };
       const control = { heartbeat: new Float64Array(4), stopped: new Int32Array(1) };
       using writer = openWriter({ storage: open("disk"), format }, control);
-      writer.write(Buffer.alloc(size, 1), 0);
+      writer.write(Buffer.alloc(size, 1).fill(2, size / 2), 0);
       writer.zero([0, size / 2], false);
       const { writeSync } = fs;
       let laterWrites = 0;
