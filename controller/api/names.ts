@@ -266,6 +266,8 @@ const ROWS = {
   exportHash: state("decant.dev/export", "reset"),
   /** On the PVC that a multi-stage import writes: its last finished stage and its own UID, as JSON. */
   lastStage: state("decant.dev/last-stage"),
+  /** On a finished PVC: the name of the checkpoint that ended its import. */
+  finalStage: state("decant.dev/final-stage", "mirrored"),
   /** On a PVC: the size in bytes that its DataVolume requested when the PVC was last sized. */
   sizedFor: state("decant.dev/sized-for"),
   /** Why provisioning of the last prime failed on the selected node. It is set on the pending target PVC. */

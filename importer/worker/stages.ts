@@ -57,7 +57,9 @@ export function baseDiskOf(volume: Volume, paths: WorkerPaths, request: ImportRe
     requireSize(size) {
       if (size === (stage?.size ?? size) && size <= room) return;
       const before = size === (stage?.size ?? size) ? `${name} has only ${room}` : `it had ${stage?.size} before`;
-      throw new UsageError(`the source's disk has ${size} bytes, but ${before}`, { remedy: START_OVER });
+      throw new UsageError(`the source's disk has ${size} bytes, but ${before}`, {
+        remedy: `If the disk no longer fits, first expand the PVC itself. ${START_OVER}`,
+      });
     },
     read: ({ start, end }) => targetCall("read", name, () => readVolume(name, start, end - start)),
   };

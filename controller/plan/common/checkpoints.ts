@@ -96,8 +96,15 @@ export function finishedStageAnnotations(claim: Claim, podUid = "", stage?: Stag
     [ANNOTATIONS.checkpointFinal]: undefined,
     [ANNOTATIONS.checkpointPodId]: undefined,
     [ANNOTATIONS.lastStage]: undefined,
+    [ANNOTATIONS.finalStage]: checkpointName(current),
     [ANNOTATIONS.checkpointDone]: "true",
   };
+}
+
+/** Whether the PVC's import has ended with another stage than the last one that is listed now. */
+export function lacksLastStage({ checkpoints }: Stages, claim: Claim): boolean {
+  const [final, last] = [annotationsOf(claim)[ANNOTATIONS.finalStage], checkpoints?.at(-1)];
+  return final !== undefined && last !== undefined && final !== checkpointName(last.current);
 }
 
 /** The last stage that decant's worker finished on this very PVC. A record that a backup has copied does not count. */

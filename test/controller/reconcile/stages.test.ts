@@ -122,11 +122,24 @@ describe("a multi-stage import", () => {
         assert.equal(await stateAtRest(warm), "Error");
         assert.deepEqual(warm.cluster.model.destroyed, []);
         assert.doesNotMatch(messages(warm.cluster), /delete/);
+        const remedy = annotations === IN_PLACE ? /expand PVC vm itself.*retry/ : /create the DataVolume again/;
+        assert.equal(remedy.test(messages(warm.cluster)), code === "TARGET_TOO_SMALL");
         warm.failure = undefined;
         await warm.cluster.annotate(vm(warm.cluster), { [ANNOTATIONS.retry]: "1" });
         await warm.assertCopied();
       });
     }
+
+    it(`says that a checkpoint after the final one is not copied, ${path}`, async () => {
+      const warm = await paused(annotations);
+      await warm.append(true);
+      assert.deepEqual(await outcome(warm.cluster), ["Succeeded", "snapshot-2"]);
+      assert.notEqual(vm(warm.cluster).status.reason, "ChangeIgnored");
+      await warm.append(true);
+      assert.deepEqual(await outcome(warm.cluster), ["Succeeded", "snapshot-2"]);
+      assert.equal(vm(warm.cluster).status.reason, "ChangeIgnored");
+      assert.match(messages(warm.cluster), /the last one listed was not copied/);
+    });
 
     it(`goes on under a new DataVolume of the same disk, but not of another, ${path}`, async () => {
       const warm = await paused(annotations);

@@ -27,7 +27,6 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   const { dataVolume, volume, lookup, worker } = observed;
   const claim = claimToFill(observed) ?? observed.target;
   if (claim === undefined || dataVolume === undefined || isFilled(claim) || isFilledOtherwise(observed)) return false;
-  if (holdsStage(claim)) return false;
   // A PV is reserved for the handover, or the worker has succeeded: the disk may be finished although the PVC does not
   // say so yet.
   if (observed.reserved.length > 0 || (worker && endingOf(worker)?.how) === "complete") return false;
@@ -38,6 +37,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
     if (isTooSmall) draft.problem("Error", `${cause}. ${remedy}`, { condition: "Running" });
     return false;
   };
+  if (holdsStage(claim)) return advise(stageRemedy(claim, observed));
   const edit = raisedSize(observed) ?? (hasStarted(observed) ? undefined : loweredSize(observed));
   const target = (edit ?? (isTooSmall ? removedSize(observed) : undefined))?.target;
   if (target === undefined) return isMeasured(dataVolume) && advise(SIZE_REMEDY);
@@ -52,6 +52,14 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   dropVolume(draft, claim);
   draft.event(dataVolume, "Normal", "ClaimReplaced", "The unfinished PVC is created again with the new size");
   return true;
+}
+
+function stageRemedy({ metadata }: Claim, { target }: ObservedDataVolume): string {
+  const remedy =
+    metadata.uid === target?.metadata.uid
+      ? `expand PVC ${metadata.name} itself, and give the DataVolume's annotation ${ANNOTATIONS.retry} a new value`
+      : "create the DataVolume again with that size";
+  return `After the first stage, that edit has no effect. Instead, ${remedy}`;
 }
 
 /**

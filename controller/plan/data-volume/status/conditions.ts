@@ -3,6 +3,7 @@
  */
 import type { Claim } from "../../../api/kube.ts";
 import type { Condition } from "../../../api/cdi.ts";
+import { lacksLastStage } from "../../common/checkpoints.ts";
 import { conditionsWith, newCondition, type ConditionState } from "../../common/condition-times.ts";
 import { invalidSizeText } from "../../common/invalid-size.ts";
 import { scratchHoldersText } from "../scratch-shortage.ts";
@@ -55,6 +56,10 @@ function readyCondition(
 }
 
 function finishedCondition(view: StatusView, claim: Claim): ConditionState {
+  if (lacksLastStage(view.dataVolume.spec, claim)) {
+    const ended = "Another checkpoint was final, so the last one listed was not copied and the disk may lack changes";
+    return newCondition("Ready", "True", "ChangeIgnored", `${ended}. Create another DataVolume to copy the disk again`);
+  }
   const names = unappliedOverrides(view.dataVolume, claim);
   if (names.length === 0) return readyWithSize(view);
   const cause = `The PVC was finished with another value of ${names.join(" and ")}, and is not filled again`;

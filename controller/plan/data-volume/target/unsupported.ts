@@ -31,7 +31,7 @@ export function invalidCheckpoints({ checkpoints = [] }: Stages): string | undef
   const stages = checkpoints.filter((one, at) => !isDeepStrictEqual(one, checkpoints[at - 1]));
   const names = new Set(stages.map(({ current }) => current));
   if (names.size === stages.length && !names.has("")) return undefined;
-  return "Each checkpoint needs a value in its field current that no other has";
+  return "Each checkpoint needs a value in its field current that no other has. Remove or correct the repeated entry";
 }
 
 /** Why a warm migration from vSphere cannot start with these annotations; undefined for any other request. */

@@ -30,8 +30,8 @@ describe("RateLimit", () => {
   it("starts a timer only once small reads owe a millisecond", async () => {
     const delays = [];
     const clock = { ticks: () => 0n, delay: async (ms) => void delays.push(ms) };
-    const { taken } = new RateLimit(4000).throttle(clock);
-    for (let i = 0; i < 5; i++) await taken(1, new AbortController().signal);
+    const throttle = new RateLimit(4000).throttle(clock);
+    for (let i = 0; i < 5; i++) await throttle.taken(1, new AbortController().signal);
     assert.deepEqual(delays, [1, 1.25]);
   });
 
