@@ -16,7 +16,7 @@ export interface Measurement {
   readonly seconds: number;
   /** User and system time, of all processes together. */
   readonly cpuSeconds: number;
-  /** The sum of each process's own peak, without the shell's. */
+  /** The peaks of processes that run at the same time are added up. The shell's is left out. */
   readonly peakRssBytes: number;
   /** Peak memory of the command's cgroup, including page cache. */
   readonly groupPeakBytes: number | undefined;
@@ -177,25 +177,22 @@ function lastOf(child: ChildProcess, descriptor: number): TextTail {
 /** Tracks the peak RSS of a process's descendants. */
 class PeakMemory {
   readonly #root: number;
-  readonly #peaks = new Map<number, number>();
+  /** Bytes; the largest sum of the peaks of processes that ran at the same time. */
+  total = 0;
 
   /** @param root a process ID; its own memory is not counted */
   constructor(root: number) {
     this.#root = root;
   }
 
-  /** Bytes; the sum over all descendants that were seen. */
-  get total(): number {
-    return [...this.#peaks.values()].reduce((a, b) => a + b, 0);
-  }
-
   sample(): void {
+    let sum = 0;
     for (const pid of descendants(this.#root)) {
       const status = readProc(`/proc/${pid}/status`);
       const name = /^Name:\s*(.*)$/m.exec(status)?.[1] ?? "";
-      if (name === "" || SHELLS.includes(name)) continue;
-      this.#peaks.set(pid, Math.max(this.#peaks.get(pid) ?? 0, peakOf(status)));
+      if (!SHELLS.includes(name)) sum += peakOf(status);
     }
+    this.total = Math.max(this.total, sum);
   }
 }
 

@@ -15,6 +15,8 @@ describe("measure", () => {
     assert.ok(one.cpuSeconds > 0.05, `${one.cpuSeconds} s of CPU time`);
     const two = await measure(`"$NODE" -e ${grow} | "$NODE" -e ${grow}`, { NODE: process.execPath }, os.tmpdir());
     assert.ok(two.peakRssBytes > 240e6, `${two.peakRssBytes} bytes of two processes`);
+    const inTurn = await measure(`"$NODE" -e ${grow}; "$NODE" -e ${grow}`, { NODE: process.execPath }, os.tmpdir());
+    assert.ok(inTurn.peakRssBytes < 240e6, `${inTurn.peakRssBytes} bytes of one process after another`);
   });
 
   it("rejects with the status and output of a failed command or pipeline", async () => {
