@@ -52,7 +52,8 @@ async function runImport({ ending, size, packing, direct, part }: ReturnType<typ
   const image = PACKERS[packing](disk);
   const cut = Math.floor(part * image.length);
   const head = (): Buffer => fs.readFileSync(device).subarray(0, MIB);
-  const hasBegun = (): boolean => isBlank(head());
+  // A short part of a compressed stream gets the device marked, but its first MiB not yet cleared.
+  const hasBegun = (): boolean => (cut < 2 * MIB ? isUnused : isBlank)(head());
   if (ending === "kill" || ending === "interrupt") {
     const run = startDecant(["convert", ...(direct ? ["--direct"] : []), "-", device], { stdin: "pipe" });
     await run.feed(image.subarray(0, cut));
