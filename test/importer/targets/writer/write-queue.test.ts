@@ -82,7 +82,10 @@ describe("direct writes", { skip: requireLoopDevices() }, () => {
       await withLoopDevice({ size: 16 * MIB, fill: "zeros", folder }, async (device) => {
         const target = openTarget(device, { direct: true });
         await target.begin(16 * MIB);
-        await target.writer.write(randomBytes(6 * MIB), 0);
+        // This write gives the leftover record its page, while there is still room.
+        await target.writer.write(randomBytes(2 * MIB), 0);
+        await target.flush();
+        await target.writer.write(randomBytes(4 * MIB), 2 * MIB);
         await assert.rejects(target.flush(), { code: /^TARGET_(IO|NO_SPACE)$/ });
         target.abort();
         assert.ok(isBlank(fs.readFileSync(device).subarray(0, MIB)));
