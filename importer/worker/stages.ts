@@ -58,7 +58,7 @@ export function baseDiskOf(volume: Volume, paths: WorkerPaths, request: ImportRe
       if (size === (stage?.size ?? size) && size <= room) return;
       const before = size === (stage?.size ?? size) ? `${name} has only ${room}` : `it had ${stage?.size} before`;
       throw new UsageError(`the source's disk has ${size} bytes, but ${before}`, {
-        remedy: `If the disk no longer fits, first expand the PVC itself. ${START_OVER}`,
+        remedy: `If the disk no longer fits, first expand its PVC, or create the DataVolume again if that PVC is not bound. ${START_OVER}`,
       });
     },
     read: ({ start, end }) => targetCall("read", name, () => readVolume(name, start, end - start)),

@@ -37,7 +37,12 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
     if (isTooSmall) draft.problem("Error", `${cause}. ${remedy}`, { condition: "Running" });
     return false;
   };
-  if (holdsStage(claim)) return advise(stageRemedy(claim, observed));
+  if (holdsStage(claim)) {
+    // The worker's own advice does not apply, so this comes first.
+    if (isTooSmall)
+      draft.problem("Error", `${stageRemedy(claim, observed)}. The worker said: ${cause}`, { condition: "Running" });
+    return false;
+  }
   const edit = raisedSize(observed) ?? (hasStarted(observed) ? undefined : loweredSize(observed));
   const target = (edit ?? (isTooSmall ? removedSize(observed) : undefined))?.target;
   if (target === undefined) return isMeasured(dataVolume) && advise(SIZE_REMEDY);
@@ -57,9 +62,9 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
 function stageRemedy({ metadata }: Claim, { target }: ObservedDataVolume): string {
   const remedy =
     metadata.uid === target?.metadata.uid
-      ? `expand PVC ${metadata.name} itself, and give the DataVolume's annotation ${ANNOTATIONS.retry} a new value`
-      : "create the DataVolume again with that size";
-  return `After the first stage, that edit has no effect. Instead, ${remedy}`;
+      ? `expand PVC ${metadata.name} itself, and wait until it is resized or shows FileSystemResizePending. Then give the DataVolume's annotation ${ANNOTATIONS.retry} a new value`
+      : "create the DataVolume again with a larger size";
+  return `The disk does not fit, and editing the DataVolume's size has no effect after the first stage. Instead, ${remedy}`;
 }
 
 /**
