@@ -55,7 +55,10 @@ describe("a killed worker", { skip }, () => {
         const { status } = await imports.untilStopped("disk", "Evicted", message);
         assert.equal(status?.phase, "ImportScheduled");
         await imports.untilEvent("disk", "Warning Evicted: ", message);
-        await imports.untilEvent("disk", "Warning ImportFailed: Failed to import into PVC disk");
+        // That event reports a change of phase. There is none if the kubelet evicts a worker that is still starting.
+        const first = (await imports.events("disk")).find((event) => /^\w+ (ImportInProgress|Evicted):/.test(event));
+        if (first.includes("ImportInProgress"))
+          await imports.untilEvent("disk", "Warning ImportFailed: Failed to import into PVC disk");
         await imports.remove("limitranges", "no-room");
         await imports.untilWorker("disk", ({ metadata }) => metadata.uid !== worker.metadata.uid);
         await imports.untilSucceeded("disk");
