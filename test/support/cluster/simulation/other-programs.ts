@@ -99,10 +99,12 @@ export async function restoreNamespace(
       cluster.model.write(name, content);
       object.spec = restoredClaim(object, object.metadata.name, snapshot.metadata.name).spec;
     } else if (object.kind === PVC && object.spec.volumeName) {
+      // A claim that names its volume needs no class.
+      const driver = cluster.find("StorageClass", undefined, object.spec.storageClassName)?.provisioner;
       const spec = {
         capacity: object.spec.resources.requests,
         persistentVolumeReclaimPolicy: "Delete",
-        csi: { driver: cluster.find("StorageClass", undefined, object.spec.storageClassName).provisioner },
+        csi: driver && { driver },
       };
       await cluster.api.create(ADMIN, { apiVersion: "v1", kind: "PersistentVolume", metadata: { name }, spec });
       cluster.model.write(name, content);
