@@ -60,7 +60,9 @@ export class Decoders {
   }
 
   get #leastBusy(): DecoderHandle {
-    const load = ({ thread }: DecoderHandle): number => (thread.isRunning ? thread.pendingCalls : Infinity);
+    // The target's thread counts as one call busier, since it will also have to write what the others are decoding.
+    const load = ({ thread }: DecoderHandle): number =>
+      thread.isRunning ? thread.pendingCalls + Number(thread === this.#targetThread) : Infinity;
     const least = this.#threaded.reduce((best, one) => (load(one) < load(best) ? one : best));
     return least.thread.isRunning ? least : this.#main;
   }
