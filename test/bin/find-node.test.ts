@@ -42,7 +42,7 @@ it("the command says in one line which Node.js it needs, and which it found", as
   assert.deepEqual(await launch({ first: TOO_OLD, prefix: "v18.19.0" }), {
     status: 1,
     stdout: "",
-    stderr: `${needs}, but first/node is ${TOO_OLD}\n`,
+    stderr: `${needs}, but first/node is ${TOO_OLD}. Put a suitable one on PATH.\n`,
   });
-  assert.equal((await launch({})).stderr, `${needs}, but found no node on PATH\n`);
+  assert.equal((await launch({})).stderr, `${needs}, but found no working node. Put a suitable one on PATH.\n`);
 });
