@@ -35,3 +35,7 @@ function isName(value: unknown): value is string {
 export function followsStage(previous: string, last: Stage): boolean {
   return previous === last.checkpoint || previous === last.changeId;
 }
+
+/** A grown disk needs a whole copy anyway, and neither a prime nor every class's PVC can be expanded. */
+export const RECREATE_LARGER =
+  "create the DataVolume again with a larger size, and with only the newest checkpoint, whose previous must be empty";

@@ -3,6 +3,7 @@
  * size if the disk did not fit. A pending PVC cannot be resized, and not every class can expand a bound PVC.
  */
 import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
+import { RECREATE_LARGER } from "../../../../importer/contract/stage.ts";
 import type { Claim, KubeObject } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
@@ -38,9 +39,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
     return false;
   };
   if (holdsStage(claim)) {
-    // The worker's own advice does not apply, so this comes first.
-    if (isTooSmall)
-      draft.problem("Error", `${stageRemedy(claim, observed)}. The worker said: ${cause}`, { condition: "Running" });
+    if (isTooSmall) draft.problem("Error", grownDiskText(cause), { condition: "Running" });
     return false;
   }
   const edit = raisedSize(observed) ?? (hasStarted(observed) ? undefined : loweredSize(observed));
@@ -59,12 +58,11 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   return true;
 }
 
-function stageRemedy({ metadata }: Claim, { target }: ObservedDataVolume): string {
-  const remedy =
-    metadata.uid === target?.metadata.uid
-      ? `expand PVC ${metadata.name} itself, and wait until it is resized or shows FileSystemResizePending. Then give the DataVolume's annotation ${ANNOTATIONS.retry} a new value`
-      : "create the DataVolume again with a larger size";
-  return `The disk does not fit, and editing the DataVolume's size has no effect after the first stage. Instead, ${remedy}`;
+/** Replaces the worker's message, which says to edit the DataVolume's size. That would not enlarge a copied stage's PVC. */
+function grownDiskText(cause: string): string {
+  const size = /at least (\d+\w*)/.exec(cause)?.[1];
+  const needed = size === undefined ? "" : `, and needs a size of at least ${size}`;
+  return `The disk no longer fits on its volume${needed}. An edit does not help after the first stage, so ${RECREATE_LARGER} [TARGET_TOO_SMALL]`;
 }
 
 /**
