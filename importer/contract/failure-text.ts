@@ -13,6 +13,7 @@ import { KEEP_THIN } from "../options.ts";
 import { SourceError, TargetError, type SourceErrorContext, type TargetErrorContext } from "../errors.ts";
 import { errorCode, errorText, type ErrorCode } from "./outcome.ts";
 import type { Phase } from "../phases.ts";
+import { RECREATE_LARGER } from "./stage.ts";
 
 export { IN_SETTINGS } from "../options.ts";
 
@@ -38,6 +39,8 @@ export interface FailureSite {
   readonly endpoint: string;
   /** Under decant's controller the cause comes first, and CDI's text follows for programs that match on it. */
   readonly leadsWithCause?: boolean;
+  /** Whether the run is a stage of a warm migration, whose PVC is not replaced when its size is edited. */
+  readonly hasCheckpoint?: boolean;
 }
 
 /**
@@ -167,6 +170,8 @@ export function failureText(error: unknown, site: FailureSite): string {
     PREFIXES[site.stage](code, site) + (words?.text(cause, context, site) ?? cause);
   if (site.leadsWithCause !== true) return asCdi(own);
   const size = sizeToRequest(error);
+  if (size !== undefined && site.hasCheckpoint === true)
+    return `the disk does not fit on its volume, and needs a size of at least ${size}. So ${RECREATE_LARGER} (CDI: ${asCdi(own)})`;
   if (size !== undefined)
     return `the disk does not fit on its volume. Raise the DataVolume's size to at least ${size}, in its manifest, or with kubectl edit dv if it comes from a VM's template (CDI: ${asCdi(own)})`;
   // Programs written for CDI search for its stage prefix followed by its error text. So append that prefix, followed by

@@ -42,6 +42,16 @@ function terminal(words: string): RegExp {
   return RegExp(`${words}.*"code":"USAGE","terminal":true`);
 }
 
+it("a stage that does not fit says to create the DataVolume again, instead of editing its size", { skip }, () =>
+  withVm("decant", async (vm, stages) => {
+    const { id } = await vm.snapshot();
+    const { message } = await stages.start({ ...vm.environment(), ...checkpoints(id), IMPORTER_IMAGE_SIZE: "4Mi" })
+      .ended;
+    assert.match(message, /needs a size of at least \d+Mi\. So create the DataVolume again .*TARGET_TOO_SMALL/);
+    assert.doesNotMatch(message, /Raise|kubectl edit/);
+  }),
+);
+
 it("a delta from VMware under decant's controller", { skip }, (t) =>
   withVm("decant", async (vm, stages) => {
     const { vsphere, disks } = vm;

@@ -3,6 +3,7 @@
  */
 import { reportsTerminalErrors, type Environment } from "../../contract/config.ts";
 import { errorCode, WORKER_FAILED } from "../../contract/outcome.ts";
+import type { SettingName } from "../../contract/settings.ts";
 import { failureEnding } from "../../contract/termination.ts";
 import type { Mode } from "./mode.ts";
 import { VOLUME_POLICIES } from "./volume-policy.ts";
@@ -19,7 +20,8 @@ export function underDecant(env: Environment): Mode {
     failure(error, site, secrets) {
       // A rejected login is always terminal: each restart would repeat the wrong password, and could lock the account.
       const exitsZeroIfTerminal = errorCode(error) === "SOURCE_LOGIN" || reportsTerminalErrors(env);
-      return failureEnding(error, { ...site, leadsWithCause: true }, { exitsZeroIfTerminal, secrets });
+      const hasCheckpoint = Boolean(env["IMPORTER_CURRENT_CHECKPOINT" satisfies SettingName]);
+      return failureEnding(error, { ...site, leadsWithCause: true, hasCheckpoint }, { exitsZeroIfTerminal, secrets });
     },
     exitWithoutMessage: WORKER_FAILED,
   };

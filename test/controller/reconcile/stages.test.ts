@@ -115,15 +115,13 @@ describe("a multi-stage import", () => {
     for (const code of ["TARGET_TOO_SMALL", "TARGET_NO_SPACE"]) {
       it(`keeps the copy when its size is raised after a delta's ${code}, ${path}`, async () => {
         const warm = await paused(annotations);
-        warm.failure = { ...failure(code), message: `Raise the size to at least 2Gi, in its manifest [${code}]` };
+        warm.failure = failure(code);
         await warm.append();
         await warm.cluster.settle();
         await resize(warm.cluster, vm(warm.cluster), "2Gi");
         assert.equal(await stateAtRest(warm), "Error");
         assert.deepEqual(warm.cluster.model.destroyed, []);
         assert.doesNotMatch(messages(warm.cluster), /delete/);
-        const remedy = /needs a size of at least 2Gi\. .*create the DataVolume again .* only the newest checkpoint/;
-        assert.equal(remedy.test(messages(warm.cluster)), code === "TARGET_TOO_SMALL");
         warm.failure = undefined;
         await warm.cluster.annotate(vm(warm.cluster), { [ANNOTATIONS.retry]: "1" });
         await warm.assertCopied();

@@ -3,7 +3,6 @@
  * size if the disk did not fit. A pending PVC cannot be resized, and not every class can expand a bound PVC.
  */
 import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
-import { RECREATE_LARGER } from "../../../../importer/contract/stage.ts";
 import type { Claim, KubeObject } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
@@ -38,10 +37,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
     if (isTooSmall) draft.problem("Error", `${cause}. ${remedy}`, { condition: "Running" });
     return false;
   };
-  if (holdsStage(claim)) {
-    if (isTooSmall) draft.problem("Error", grownDiskText(cause), { condition: "Running" });
-    return false;
-  }
+  if (holdsStage(claim)) return false;
   const edit = raisedSize(observed) ?? (hasStarted(observed) ? undefined : loweredSize(observed));
   const target = (edit ?? (isTooSmall ? removedSize(observed) : undefined))?.target;
   if (target === undefined) return isMeasured(dataVolume) && advise(SIZE_REMEDY);
@@ -56,13 +52,6 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   dropVolume(draft, claim);
   draft.event(dataVolume, "Normal", "ClaimReplaced", "The unfinished PVC is created again with the new size");
   return true;
-}
-
-/** Replaces the worker's message, which says to edit the DataVolume's size. That would not enlarge a copied stage's PVC. */
-function grownDiskText(cause: string): string {
-  const size = /at least (\d+\w*)/.exec(cause)?.[1];
-  const needed = size === undefined ? "" : `, and needs a size of at least ${size}`;
-  return `The disk no longer fits on its volume${needed}. An edit does not help after the first stage, so ${RECREATE_LARGER} [TARGET_TOO_SMALL]`;
 }
 
 /**
