@@ -39,7 +39,7 @@ export interface FailureSite {
   readonly endpoint: string;
   /** Under decant's controller the cause comes first, and CDI's text follows for programs that match on it. */
   readonly leadsWithCause?: boolean;
-  /** Whether the run is a stage of a warm migration, whose PVC is not replaced when its size is edited. */
+  /** Set for a stage of a warm migration. After the first stage, editing the size no longer replaces the PVC. */
   readonly hasCheckpoint?: boolean;
 }
 
