@@ -7,6 +7,7 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { ensureFolder } from "../cached-folder.ts";
 import { TEST_CACHE } from "../tools.ts";
 import { skipped } from "../skip.ts";
 
@@ -43,18 +44,9 @@ export function fetchRealImages(): { packages: Fetched; qemuSource: Fetched } {
  * @throws Error instead of a reason to skip with DECANT_TEST_NO_SKIPS
  */
 function fetchPackages(...names: readonly string[]): Fetched {
-  const folder = path.join(FOLDER, "packages");
-  return fetched(folder, () => {
-    const missing = names.filter((name) => !fs.existsSync(doneMark(folder, name)));
-    if (missing.length === 0) return;
-    inDownloadFolder((downloads) => {
-      aptGet(["download", ...missing], downloads);
-      for (const name of missing) {
-        const file = fs.readdirSync(downloads).find((entry) => entry.startsWith(`${name}_`)) ?? name;
-        execFileSync("dpkg-deb", ["-x", path.join(downloads, file), folder]);
-        fs.writeFileSync(doneMark(folder, name), file);
-      }
-    });
+  return fetched(names.join("+"), (folder, downloads) => {
+    aptGet(["download", ...names], downloads);
+    for (const file of fs.globSync(path.join(downloads, "*.deb"))) execFileSync("dpkg-deb", ["-x", file, folder]);
   });
 }
 
@@ -63,42 +55,27 @@ function fetchPackages(...names: readonly string[]): Fetched {
  * @param pattern of tar, for instance `sample_images` with a wildcard on either side
  */
 function fetchSource(name: string, pattern: string): Fetched {
-  const folder = path.join(FOLDER, `${name}-source`);
-  return fetched(folder, () => {
-    if (fs.existsSync(doneMark(folder, name))) return;
-    inDownloadFolder((downloads) => {
-      aptGet(["source", "--download-only", name], downloads);
-      const archive = fs.readdirSync(downloads).find((entry) => entry.includes(".orig.tar."));
-      if (archive === undefined) throw new Error(`the source of ${name} has no upstream archive`);
-      const flatten = ["--no-anchored", "--wildcards", "--transform", "s,.*/,,", pattern];
-      execFileSync("tar", ["-xf", path.join(downloads, archive), "-C", folder, ...flatten]);
-      fs.writeFileSync(doneMark(folder, name), archive);
-    });
+  return fetched(`${name}-source`, (folder, downloads) => {
+    aptGet(["source", "--download-only", name], downloads);
+    const archive = fs.readdirSync(downloads).find((entry) => entry.includes(".orig.tar."));
+    if (archive === undefined) throw new Error(`the source of ${name} has no upstream archive`);
+    const flatten = ["--no-anchored", "--wildcards", "--transform", "s,.*/,,", pattern];
+    execFileSync("tar", ["-xf", path.join(downloads, archive), "-C", folder, ...flatten]);
   });
 }
 
-function fetched(folder: string, fetch: () => void): Fetched {
+function fetched(name: string, fetch: (folder: string, downloads: string) => void): Fetched {
+  const folder = path.join(FOLDER, name);
   const result = { path: (file: string) => path.join(folder, file) };
   try {
-    fs.mkdirSync(folder, { recursive: true });
-    fetch();
+    ensureFolder(folder, (unfinished) => {
+      using downloads = fs.mkdtempDisposableSync(path.join(FOLDER, "download-"));
+      fetch(unfinished, downloads.path);
+    });
     return { ...result, skip: false };
   } catch (cause) {
     const reason = `needs apt-get and ${MIRROR}: ${cause instanceof Error ? cause.message.split("\n")[0] : "failed"}`;
     return { ...result, skip: skipped(reason, cause) };
-  }
-}
-
-function doneMark(folder: string, name: string): string {
-  return path.join(folder, `.${name}.fetched`);
-}
-
-function inDownloadFolder(use: (downloads: string) => void): void {
-  const downloads = fs.mkdtempSync(path.join(FOLDER, "download-"));
-  try {
-    use(downloads);
-  } finally {
-    fs.rmSync(downloads, { recursive: true, force: true });
   }
 }
 

@@ -5,6 +5,8 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { ensureFolder } from "../cached-folder.ts";
+import { skipped } from "../skip.ts";
 import { requireLibraries, TEST_CACHE } from "../tools.ts";
 
 /** Debian's own, which sees Debian's modules. */
@@ -61,7 +63,6 @@ layers = [None]
 for file in sys.argv[1:]: layers.append(layer(file, layers[-1]))
 stream, size = layers[-1]
 for at in range(0, size, 65536): sys.stdout.buffer.write(stream.read(min(65536, size - at)))`;
-import { skipped } from "../skip.ts";
 
 /** @param files the base first */
 export function readChainWith(reader: keyof typeof READERS, files: readonly string[]): Buffer {
@@ -93,18 +94,13 @@ export function requireDissect(): false | string {
   if (fs.existsSync(DISSECT_FOLDER)) return false;
   const reason = requireLibraries("python3-pip");
   if (reason !== false) return reason;
-  fs.mkdirSync(TEST_CACHE, { recursive: true });
-  const partial = fs.mkdtempSync(`${DISSECT_FOLDER}.`);
   try {
-    const options = ["--quiet", "--no-deps", "--only-binary=:all:", "--target", partial];
-    execFileSync(PYTHON, ["-m", "pip", "install", ...options, ...DISSECT], {
-      stdio: "pipe",
-      timeout: INSTALL_TIMEOUT_MS,
+    ensureFolder(DISSECT_FOLDER, (target) => {
+      const args = ["-m", "pip", "install", "--quiet", "--no-deps", "--only-binary=:all:", "--target", target];
+      execFileSync(PYTHON, [...args, ...DISSECT], { stdio: "pipe", timeout: INSTALL_TIMEOUT_MS });
     });
-    fs.renameSync(partial, DISSECT_FOLDER);
     return false;
   } catch (error) {
-    fs.rmSync(partial, { recursive: true, force: true });
     return skipped(`needs dissect.hypervisor from PyPI: ${String(error)}`);
   }
 }

@@ -4,6 +4,7 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { ensureFolder } from "../cached-folder.ts";
 import { skipped } from "../skip.ts";
 import { requireTools, TEST_CACHE } from "../tools.ts";
 import { freePort, withServerProcess } from "./server-process.ts";
@@ -28,19 +29,14 @@ function installation(): string {
 /** Installs it if need be. False if it is there, else the reason to skip. */
 export function requireImageio(): false | string {
   const reason = requireTools("python3", "openssl", "qemu-img", "qemu-io", "qemu-nbd");
-  if (reason !== false || fs.existsSync(installation())) return reason;
-  fs.mkdirSync(TEST_CACHE, { recursive: true });
-  const partial = fs.mkdtempSync(`${installation()}.`);
+  if (reason !== false) return reason;
   try {
-    const options = ["--quiet", "--no-deps", "--target", partial];
-    execFileSync("python3", ["-m", "pip", "install", ...options, `ovirt-imageio==${VERSION}`], {
-      stdio: "pipe",
-      timeout: INSTALL_TIMEOUT_MS,
+    ensureFolder(installation(), (target) => {
+      const args = ["-m", "pip", "install", "--quiet", "--no-deps", "--target", target, `ovirt-imageio==${VERSION}`];
+      execFileSync("python3", args, { stdio: "pipe", timeout: INSTALL_TIMEOUT_MS });
     });
-    fs.renameSync(partial, installation());
     return false;
   } catch (error) {
-    fs.rmSync(partial, { recursive: true, force: true });
     return skipped(`needs ovirt-imageio from PyPI, and Python's headers and a C compiler for it: ${String(error)}`);
   }
 }
