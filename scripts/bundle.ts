@@ -14,13 +14,6 @@ import { usedExports } from "./used-exports.ts";
 
 const HOME = path.dirname(import.meta.dirname);
 
-/** The programs of cmd/, each with the run whose code is cached. A module that is imported late still runs late. */
-const PROGRAMS: Readonly<Record<string, (scratch: string) => string[]>> = {
-  decant: convertSample,
-  "cdi-importer": () => ["--help"],
-  "size-detection": () => [],
-};
-
 /** The threads' script is bundled separately, and lies beside the program that starts it. */
 const THREAD = "importer/engine/threads/decant-thread.ts";
 
@@ -45,6 +38,17 @@ function packages(how: "import" | "require"): Plugin {
   };
 }
 
+/** Leaves out the other subcommands. Loading their code takes a tenth of a short conversion, even if none of it runs. */
+const onlyConvert: Plugin = {
+  name: "only-convert",
+  setup(build) {
+    build.onResolve({ filter: /^/ }, ({ path: name, importer, kind }) => {
+      const isSubcommand = kind === "dynamic-import" && importer === path.join(HOME, "cmd/decant.ts");
+      return isSubcommand && name !== "./convert.ts" ? { external: true } : null;
+    });
+  },
+};
+
 const COMMON = {
   absWorkingDir: HOME,
   bundle: true,
@@ -59,7 +63,13 @@ const COMMON = {
 const made = path.join(HOME, `.dist-${process.pid}`);
 const dist = path.join(HOME, "dist");
 try {
-  for (const [name, training] of Object.entries(PROGRAMS)) await bundleProgram(name, training);
+  await bundleProgram("decant", "decant", convertSample);
+  await bundleProgram("convert", "decant", convertSample, [onlyConvert]);
+  await writeStarter("decant", 'process.argv[2] === "convert" ? "convert" : "decant"');
+  for (const [name, args] of Object.entries({ "cdi-importer": ["--help"], "size-detection": [] })) {
+    await bundleProgram(name, name, () => args);
+    await writeStarter(name, JSON.stringify(name));
+  }
   await bundle([THREAD]);
   await bundle(["importer/index.ts"]);
   emitDeclarations();
@@ -79,33 +89,48 @@ async function bundle(entryPoints: string[]): Promise<void> {
   await build({ ...COMMON, entryPoints, entryNames: "[name]", outdir: made, splitting: true, plugins });
 }
 
-/** Writes `NAME.cjs`, which starts `NAME.bundle.js` with its code cache. CommonJS spares Node.js its module loader. */
-async function bundleProgram(name: string, training: (scratch: string) => string[]): Promise<void> {
+/**
+ * Writes `NAME.bundle.js` and its code cache. A module that is imported late still runs late.
+ * @param program its entry point in cmd/
+ * @param training the arguments of the run whose code is cached
+ */
+async function bundleProgram(
+  name: string,
+  program: string,
+  training: (scratch: string) => string[],
+  plugins: readonly Plugin[] = [],
+): Promise<void> {
   const file = path.join(made, `${name}.bundle.js`);
   const { outputFiles } = await build({
     ...COMMON,
-    entryPoints: [`cmd/${name}.ts`],
+    entryPoints: [`cmd/${program}.ts`],
     write: false,
     define: { "import.meta": "importMeta" },
-    plugins: [usedExports, packages("require")],
+    plugins: [...plugins, usedExports, packages("require")],
   });
-  const code = (outputFiles[0]?.text ?? "").replace(/^#!.*/, "");
+  // esbuild names each module's initializer after its file, and V8 would create a hidden class for each of these names.
+  const code = (outputFiles[0]?.text ?? "")
+    .replace(/^#!.*/, "")
+    .replace(/(= __esm\(\{\s+(?:async )?)"[^"]+"/g, "$1init");
   // V8 stores ASCII in half the memory. Other characters occur only in comments and regular expressions.
   const ascii = code.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
   fs.mkdirSync(made, { recursive: true });
   fs.writeFileSync(file, `(async function (importMeta, requirePackage) { "use strict";${ascii}})\n`);
-  const contents = `import { runProgram } from "./scripts/load-program.ts"; runProgram(__dirname + "/${name}.bundle.js");`;
-  await build({
-    ...COMMON,
-    stdin: { contents, resolveDir: HOME },
-    format: "cjs",
-    outfile: path.join(made, `${name}.cjs`),
-  });
   const scratch = fs.mkdtempSync(path.join(made, "scratch-"));
   const script = path.join(HOME, "scripts/make-code-cache.ts");
   // A run that fails leaves a smaller cache, which is no reason to fail an installation.
   spawnSync(process.execPath, [script, file, ...training(scratch)], { stdio: "ignore" });
   fs.rmSync(scratch, { recursive: true });
+}
+
+/**
+ * Writes `NAME.cjs`, which starts a bundle with its code cache. CommonJS spares Node.js its module loader.
+ * @param choice an expression for the bundle's name
+ */
+async function writeStarter(name: string, choice: string): Promise<void> {
+  const contents = `import { runProgram } from "./scripts/load-program.ts"; runProgram(__dirname + "/" + (${choice}) + ".bundle.js");`;
+  const outfile = path.join(made, `${name}.cjs`);
+  await build({ ...COMMON, stdin: { contents, resolveDir: HOME }, format: "cjs", outfile });
 }
 
 function emitDeclarations(): void {

@@ -60,7 +60,7 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
   });
 
   it("converts although V8 rejects its code cache, as another release of Node.js does", async () => {
-    const cache = at("project/node_modules/decant/dist/decant.bundle.js.cache");
+    const cache = at("project/node_modules/decant/dist/convert.bundle.js.cache");
     // The second word is the hash of V8's version.
     fs.writeFileSync(cache, fs.readFileSync(cache).fill(0xff, 4, 8));
     await converts("project");
