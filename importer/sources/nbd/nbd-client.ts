@@ -35,6 +35,9 @@ export interface ConnectOptions extends WireOptions {
   readonly tls?: WireTls | undefined;
 }
 
+/** Returns a buffer of exactly that length, with any content. */
+export type Allocate = (length: number) => Buffer;
+
 /** An export that can be read, through one connection or several in turn. */
 export type NbdExport = Pick<
   NbdClient,
@@ -60,8 +63,10 @@ interface ServerError {
 
 interface Pending {
   readonly offset: number;
-  /** The buffer of a read request. */
-  readonly bytes: Buffer;
+  /** The bytes that a read request asks for; 0 for any other. */
+  readonly length: number;
+  readonly allocate: Allocate;
+  bytes?: Buffer;
   /** The ranges of `bytes` that have been received. */
   readonly filled: { readonly start: number; end: number }[];
   readonly status: BlockStatus[];
@@ -108,16 +113,19 @@ export class NbdClient {
     return this.#wire.name;
   }
 
-  /** Fills `into` and returns it. @throws SourceError SOURCE_UNAVAILABLE with the server's error */
-  async read(offset: number, into: Buffer): Promise<Buffer> {
-    const { length } = into;
+  /**
+   * @param allocate is called when the first bytes arrive
+   * @throws SourceError SOURCE_UNAVAILABLE with the server's error
+   */
+  async read(offset: number, length: number, allocate?: Allocate): Promise<Buffer> {
     if (length > this.maxReadLength || offset + length > this.size)
       throw new Error(`invalid read of ${length} bytes at ${offset}`);
-    const { bytes, filled, error } = await this.#sendCommand(CMD_READ, offset, length, into);
+    const reply = await this.#sendCommand(CMD_READ, offset, length, allocate);
+    const { filled, error } = reply;
     if (error !== undefined) throw this.#refused("read", offset, error);
     if (filled.reduce((sum, { start, end }) => sum + end - start, 0) !== length)
       throw this.#wire.violation("read reply has the wrong length");
-    return bytes;
+    return bytesOf(reply);
   }
 
   /**
@@ -126,7 +134,7 @@ export class NbdClient {
    */
   async blockStatus(offset: number, length: number): Promise<readonly BlockStatus[] | undefined> {
     if (this.#export.allocation === undefined) return undefined;
-    const { status, error } = await this.#sendCommand(CMD_BLOCK_STATUS, offset, length, Buffer.alloc(0));
+    const { status, error } = await this.#sendCommand(CMD_BLOCK_STATUS, offset, length);
     return error !== undefined || status.length === 0 ? undefined : status;
   }
 
@@ -135,12 +143,18 @@ export class NbdClient {
     this.#wire.close(commandRequest(CMD_DISC, 0, 0, 0));
   }
 
-  async #sendCommand(command: number, offset: number, length: number, bytes: Buffer): Promise<Pending> {
+  async #sendCommand(
+    command: number,
+    offset: number,
+    length: number,
+    allocate: Allocate = (count) => Buffer.alloc(count),
+  ): Promise<Pending> {
     if (this.#failure !== undefined) throw this.#failure;
     const cookie = ++this.#cookie;
     return await new Promise((resolve, reject) => {
       const settle = (error: Error | undefined): void => (error === undefined ? resolve(pending) : reject(error));
-      const pending: Pending = { offset, bytes, filled: [], status: [], error: undefined, settle };
+      const wanted = command === CMD_READ ? length : 0;
+      const pending: Pending = { offset, length: wanted, allocate, filled: [], status: [], error: undefined, settle };
       this.#pending.set(cookie, pending);
       this.#wire.write(commandRequest(command, cookie, offset, length));
       if (!this.#isReceiving) void this.#receive();
@@ -171,7 +185,7 @@ export class NbdClient {
     const pending = this.#waiting(head.readUInt32BE(8));
     const error = head.readUInt32BE(0);
     if (error !== 0) pending.error = { number: error, text: "" };
-    else await this.#fill(pending, 0, pending.bytes.length);
+    else await this.#fill(pending, 0, pending.length);
     this.#finish(head.readUInt32BE(8));
   }
 
@@ -207,8 +221,8 @@ export class NbdClient {
     if (length !== 12) throw this.#wire.violation("invalid hole chunk length");
     const start = await this.#readOffset(pending);
     const count = (await this.#wire.read(4)).readUInt32BE(0);
-    if (start + count > pending.bytes.length) throw this.#wire.violation("hole outside the requested range");
-    pending.bytes.fill(0, start, start + count);
+    if (start + count > pending.length) throw this.#wire.violation("hole outside the requested range");
+    bytesOf(pending).fill(0, start, start + count);
     this.#markFilled(pending, start, start + count);
   }
 
@@ -226,14 +240,13 @@ export class NbdClient {
   /** Converts a chunk's disk offset to an offset in the request's buffer. */
   async #readOffset(pending: Pending): Promise<number> {
     const start = (await this.#wire.read(8)).readBigUInt64BE(0) - BigInt(pending.offset);
-    if (start < 0n || start > BigInt(pending.bytes.length))
-      throw this.#wire.violation("data outside the requested range");
+    if (start < 0n || start > BigInt(pending.length)) throw this.#wire.violation("data outside the requested range");
     return Number(start);
   }
 
   async #fill(pending: Pending, start: number, count: number): Promise<void> {
-    if (start + count > pending.bytes.length) throw this.#wire.violation("more data than requested");
-    await this.#wire.readInto(pending.bytes.subarray(start, start + count));
+    if (start + count > pending.length) throw this.#wire.violation("more data than requested");
+    await this.#wire.readInto(bytesOf(pending).subarray(start, start + count));
     this.#markFilled(pending, start, start + count);
   }
 
@@ -268,4 +281,8 @@ export class NbdClient {
       context: { offset, error },
     });
   }
+}
+
+function bytesOf(pending: Pending): Buffer {
+  return (pending.bytes ??= pending.allocate(pending.length));
 }

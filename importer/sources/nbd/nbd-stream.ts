@@ -5,8 +5,9 @@
 import { asRead, zerosAtOnce, type ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { alignDown, alignUp } from "../../../formats/helpers/bytes.ts";
 import { Interrupted } from "../../errors.ts";
-import { PieceQueue, type PieceRange } from "../../io/piece-queue.ts";
+import type { PieceQueue, PieceRange } from "../../io/piece-queue.ts";
 import type { NbdExport } from "./nbd-client.ts";
+import { pendingReads } from "./pending-reads.ts";
 
 /** The limit on the total bytes of all reads in flight. */
 const WINDOW_LENGTH = 6 * 1024 * 1024;
@@ -49,12 +50,8 @@ export class NbdStream implements ByteStream {
     this.#readLength = Math.min(alignUp(readLength, client.blockSize), client.maxReadLength);
     this.#at = this.#asked = range.start;
     this.#end = range.end;
-    const spare: ArrayBufferLike[] = [];
-    this.#pieces = new PieceQueue(Math.min(MAX_CONCURRENT_READS, WINDOW_LENGTH / this.#readLength), {
-      fetch: ({ start, end }) =>
-        client.read(start, Buffer.from(spare.pop() ?? new ArrayBuffer(this.#readLength), 0, end - start)),
-      taken: ({ buffer }) => spare.push(buffer),
-    });
+    const atOnce = Math.min(MAX_CONCURRENT_READS, WINDOW_LENGTH / this.#readLength);
+    this.#pieces = pendingReads(client, atOnce, this.#readLength);
   }
 
   /** @throws SourceError; Interrupted if the stream is closed during the read */

@@ -3,8 +3,9 @@
  */
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { KIB } from "../../../formats/helpers/bytes.ts";
-import { PieceQueue, type PieceRange } from "../../io/piece-queue.ts";
+import type { PieceQueue, PieceRange } from "../../io/piece-queue.ts";
 import type { NbdExport } from "./nbd-client.ts";
+import { pendingReads } from "./pending-reads.ts";
 
 const READ_LENGTH = 64 * KIB;
 const MAX_CONCURRENT_READS = 64;
@@ -22,13 +23,8 @@ export class RangesStream implements ByteStream {
 
   /** @param ranges aligned to the export's block size */
   constructor(client: NbdExport, ranges: Iterable<PieceRange>) {
-    const spare: ArrayBufferLike[] = [];
     this.#wanted = piecesOf(ranges, Math.min(READ_LENGTH, client.maxReadLength));
-    this.#pieces = new PieceQueue(MAX_CONCURRENT_READS, {
-      fetch: ({ start, end }) =>
-        client.read(start, Buffer.from(spare.pop() ?? new ArrayBuffer(READ_LENGTH), 0, end - start)),
-      taken: ({ buffer }) => spare.push(buffer),
-    });
+    this.#pieces = pendingReads(client, MAX_CONCURRENT_READS, READ_LENGTH);
   }
 
   /** @throws SourceError; Interrupted if the stream is closed during the read */

@@ -12,7 +12,7 @@ import { sleep, systemClock } from "../../http/timing/clock.ts";
 import { markWaiting, type OutagePolicy } from "../../http/timing/outage.ts";
 import { MAX_ATTEMPTS, retryDelayMs } from "../../http/timing/retry-delay.ts";
 import { trace } from "../../system/trace.ts";
-import type { BlockStatus, NbdExport } from "./nbd-client.ts";
+import type { Allocate, BlockStatus, NbdExport } from "./nbd-client.ts";
 
 const MAX_SAMPLES = 64;
 
@@ -49,8 +49,8 @@ export class ResumingExport implements NbdExport {
     this.#outage = outage;
   }
 
-  async read(offset: number, into: Buffer): Promise<Buffer> {
-    const bytes = await this.#request((client) => client.read(offset, into));
+  async read(offset: number, length: number, allocate?: Allocate): Promise<Buffer> {
+    const bytes = await this.#request((client) => client.read(offset, length, allocate));
     this.#sample(offset, bytes.subarray(0, SAMPLE_LENGTH));
     return bytes;
   }
@@ -115,8 +115,7 @@ export class ResumingExport implements NbdExport {
     if (client.blockSize > this.blockSize || client.maxReadLength < this.maxReadLength)
       throw changed("its block sizes differ");
     const compare = async ({ offset, length, digest }: Sample): Promise<void> => {
-      if (hash("sha256", await client.read(offset, Buffer.alloc(length))) !== digest)
-        throw changed(`the data at ${offset} differs`);
+      if (hash("sha256", await client.read(offset, length)) !== digest) throw changed(`the data at ${offset} differs`);
     };
     await Promise.all(this.#samples.map(compare));
     unused.move();

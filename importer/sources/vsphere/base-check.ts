@@ -20,7 +20,7 @@ const SPREAD_SAMPLES = 29;
 export async function requireSameBase(client: NbdExport, changed: ChangedBlocks, base: BaseDisk): Promise<void> {
   const compare = async ({ start, end: unchangedEnd }: PieceRange): Promise<void> => {
     const end = Math.min(unchangedEnd, start + Math.min(SAMPLE_LENGTH, client.maxReadLength));
-    const exported = await client.read(start, Buffer.alloc(end - start));
+    const exported = await client.read(start, end - start);
     if (exported.equals(base.read({ start, end }))) return;
     const message = `${client.name} and the volume hold different disks: they differ at ${start}, where vSphere reports no change`;
     throw new SourceError("SOURCE_CHANGED", message, {

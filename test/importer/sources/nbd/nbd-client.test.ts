@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import net from "node:net";
 import path from "node:path";
-import { describe, it } from "node:test";
+import { describe, it, mock } from "node:test";
 import { Interrupted, SourceError } from "../../../../importer/errors.ts";
 import { NbdClient } from "../../../../importer/sources/nbd/nbd-client.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
@@ -113,10 +113,21 @@ describe("NbdClient", () => {
       const client = await connect();
       assert.equal(client.size, DISK_SIZE);
       assert.ok(
-        (await client.read(0, Buffer.alloc(2048, 9))).equals(
+        (await client.read(0, 2048, (length) => Buffer.alloc(length, 9))).equals(
           Buffer.concat([Buffer.alloc(1024), Buffer.alloc(512, 7), Buffer.alloc(512)]),
         ),
       );
+    });
+  });
+
+  it("takes a read's buffer only when its reply arrives", async () => {
+    const answer = chunk(1, Buffer.concat([numbers([64, 0]), Buffer.alloc(512, 7)]));
+    await withAnswers(handshake(answer), async (connect) => {
+      const allocate = mock.fn((length) => Buffer.alloc(length));
+      const reading = (await connect()).read(0, 512, allocate);
+      assert.equal(allocate.mock.callCount(), 0);
+      assert.equal(await reading, allocate.mock.calls[0].result);
+      assert.equal(allocate.mock.callCount(), 1);
     });
   });
 
@@ -148,7 +159,7 @@ describe("NbdClient", () => {
   it("passes on the text of the server's error", async () => {
     const answer = chunk(0x8001, Buffer.concat([numbers([32, 5], [16, 9]), Buffer.from("bad\nblock")]));
     await withAnswers(handshake(answer), async (connect) => {
-      await assert.rejects((await connect()).read(0, Buffer.alloc(512)), /error 5 .*: bad block$/);
+      await assert.rejects((await connect()).read(0, 512), /error 5 .*: bad block$/);
     });
   });
 
@@ -220,7 +231,7 @@ describe("NbdClient", () => {
     for (const [answer, words] of cases) {
       await withAnswers(handshake(answer), async (connect) => {
         const client = await connect();
-        await assert.rejects(client.read(0, Buffer.alloc(512, 9)), fails("SOURCE_UNAVAILABLE", words));
+        await assert.rejects(client.read(0, 512), fails("SOURCE_UNAVAILABLE", words));
       });
     }
   });
@@ -228,16 +239,16 @@ describe("NbdClient", () => {
   it("rejects pending and later reads when the connection closes", async () => {
     await withAnswers(handshake(), async (connect) => {
       const client = await connect();
-      const both = [client.read(0, Buffer.alloc(512, 9)), client.read(512, Buffer.alloc(512, 9))];
+      const both = [client.read(0, 512), client.read(512, 512)];
       for (const read of both) await assert.rejects(read, fails("SOURCE_TRUNCATED", /closed the connection/));
-      await assert.rejects(client.read(0, Buffer.alloc(512, 9)), fails("SOURCE_TRUNCATED", /closed the connection/));
+      await assert.rejects(client.read(0, 512), fails("SOURCE_TRUNCATED", /closed the connection/));
     });
   });
 
   it("times out if the greeting or a reply stays incomplete", async () => {
     for (const answers of [[Buffer.from("NBDM")], handshake(chunk(0, Buffer.alloc(0), 0))]) {
       await withAnswers(answers, async (connect) => {
-        const reading = connect({ stallMs: 300 }).then((client) => client.read(0, Buffer.alloc(512, 9)));
+        const reading = connect({ stallMs: 300 }).then((client) => client.read(0, 512));
         await assert.rejects(reading, {
           code: "SOURCE_UNAVAILABLE",
           message: /no data for 0.3 seconds/,
