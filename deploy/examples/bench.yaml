@@ -23,7 +23,7 @@ spec:
           command: [decant, bench]
           # Add a URL to measure your own image instead of a generated one.
           args: [--peers=none, --scratch=/tmp, --to=/data/disk.img]
-          # A worker's defaults.
+          # A worker's defaults under CDI. decant's controller sets no CPU limit unless the namespace demands one.
           resources:
             limits: { cpu: 750m, memory: 600M }
             requests: { cpu: 100m, memory: 60M }
