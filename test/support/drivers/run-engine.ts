@@ -13,6 +13,7 @@ import { NULL_TARGET } from "../../../importer/targets/null.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { timeCheck } from "../check-times.ts";
 import { streamOf } from "../fakes/streams.ts";
+import { inlineLimit } from "../system/inline-writes.ts";
 import { plainRun } from "./run-options.ts";
 
 export type AccessKind = "file" | "stream";
@@ -41,6 +42,8 @@ export interface EngineResult {
 const MAX_LOADED_BYTES = 64 * 1024 * 1024;
 
 export async function runEngine(bytes: Uint8Array, access: AccessKind, options: EngineOptions): Promise<EngineResult> {
+  // The sweeps run thousands of small images, and a thread's start would take five times as long as each run.
+  using _ = inlineLimit(Infinity);
   const source = access === "stream" ? streamSource(bytes, options) : fileSource(bytes, options.folder);
   return await runEngineOnSource(source, options);
 }
