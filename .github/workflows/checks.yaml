@@ -38,7 +38,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [static, data, cluster, package]
+        part: [static, data, cluster, package, sweep]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # The tests need root on Debian, loop devices and cgroups, and a /tmp that is not on overlayfs.

@@ -7,12 +7,18 @@ import { describe, it } from "node:test";
 import { TIERS } from "../runner/tiers.ts";
 import { withReleaseTree } from "./release-tree.ts";
 
-const PARTS = ["static", "data", "cluster", "package"];
+const PARTS = ["static", "data", "cluster", "package", "sweep"];
 
-async function ci(args: readonly string[], npm = "", requireNodes = ""): Promise<string> {
+async function ci(args: readonly string[], npm = "", requireNodes = "", seconds = 0): Promise<string> {
   return await withReleaseTree(async ({ at, run }) => {
     fs.writeFileSync(at("bin/npm"), `#!/bin/sh\n${npm}\n`, { mode: 0o755 });
-    return await run("DECANT_TEST_STOCK_TIMERS=", `REQUIRE_NODES=${requireNodes}`, ".ci/run", ...args);
+    return await run(
+      "DECANT_TEST_STOCK_TIMERS=",
+      `REQUIRE_NODES=${requireNodes}`,
+      `SECONDS=${seconds}`,
+      ".ci/run",
+      ...args,
+    );
   });
 }
 
@@ -41,12 +47,20 @@ describe(".ci/run", () => {
     ["data", "exhaustive --no-build"],
     ["cluster", "test:cluster"],
     ["package", "package"],
+    ["sweep", "tier=sweep"],
   ]) {
     it(`fails if a step of ${part} fails`, async () => {
       for (const args of [[part], []])
         await assert.rejects(ci(args, `case "$*" in *"${step}"*) exit 1; esac`), { code: 1 });
     });
   }
+
+  it("leaves the sweeps out of a whole run that is late, and says so", async () => {
+    const late = (...parts) => ci(parts, "", "", 3000);
+    assert.match(await late(), /the sweeps did not run/);
+    assert.doesNotMatch(await late(), /tier=sweep/);
+    assert.match(await late("sweep"), /tier=sweep: exit 0/);
+  });
 
   it("lists the ten slowest files", async () => {
     const output = await ci(["data"], 'for n in $(seq 12); do echo "✔ $n/12 test/$n.test.ts ($n.5 s)"; done');

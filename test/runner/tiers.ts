@@ -3,7 +3,7 @@
  */
 import path from "node:path";
 
-export const TIERS = ["fast", "integration", "exhaustive", "package", "cluster", "slow", "virtctl"] as const;
+export const TIERS = ["fast", "integration", "exhaustive", "sweep", "package", "cluster", "slow", "virtctl"] as const;
 
 export type Tier = (typeof TIERS)[number];
 
@@ -18,6 +18,8 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/e2e/{urls,interrupted,threads}.test.ts", "fast"],
   ["test/worker/{formats,archive,progress,signals,transfer-sample}.test.ts", "fast"],
   ["test/{package,image,companions}/**", "package"],
+  // Every output format with every kind of source.
+  ["test/e2e/{output,table}-formats.test.ts", "sweep"],
   ["test/e2e/**", "integration"],
   // They need a Go program, a registry or a browser.
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
@@ -28,11 +30,13 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   // Slow, but indifferent to other load, so CI runs them while the cluster tests wait.
   ["test/worker/**", "exhaustive"],
   ["test/formats/codecs/{skipped-zeros,xz/zero-blocks}.test.ts", "exhaustive"],
-  ["test/{inputs,regressions,oracle,hostile}/**", "exhaustive"],
-  ["test/importer/download/random-server.test.ts", "exhaustive"],
+  ["test/{regressions,hostile}/**", "exhaustive"],
   ["test/controller/{isolation,simulation,upload-simulation,crashes,reconcile/storage-classes}.test.ts", "exhaustive"],
   ["test/controller/plan/data-volume/{crash,clone/crash,hostile-annotations}.test.ts", "exhaustive"],
   ["test/{bench/corpus,cmd/bench/peers}.test.ts", "exhaustive"],
+  // Large collections of inputs, which take ten minutes on two slow cores.
+  ["test/{inputs,oracle}/**", "sweep"],
+  ["test/importer/download/random-server.test.ts", "sweep"],
 ];
 
 export function tierOf(file: string): Tier {
