@@ -18,8 +18,11 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/e2e/{urls,interrupted,threads}.test.ts", "fast"],
   ["test/worker/{formats,archive,progress,signals,transfer-sample}.test.ts", "fast"],
   ["test/{package,image,companions}/**", "package"],
-  // Every output format with every kind of source.
-  ["test/e2e/{output,table}-formats.test.ts", "sweep"],
+  // Every output format, warning and piece of advice.
+  [
+    "test/e2e/{output-formats,table-formats,qcow2-output,disk-warnings,advice,advised-options,real-images}.test.ts",
+    "sweep",
+  ],
   ["test/e2e/**", "integration"],
   // They need a Go program, a registry or a browser.
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
@@ -29,13 +32,12 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/{inputs/user-input,regressions/vmdk-cases,oracle/tar-stream,hostile/aliasing}.test.ts", "fast"],
   // Slow, but indifferent to other load, so CI runs them while the cluster tests wait.
   ["test/worker/**", "exhaustive"],
-  ["test/formats/codecs/{skipped-zeros,xz/zero-blocks}.test.ts", "exhaustive"],
-  ["test/{regressions,hostile}/**", "exhaustive"],
   ["test/controller/{isolation,simulation,upload-simulation,crashes,reconcile/storage-classes}.test.ts", "exhaustive"],
   ["test/controller/plan/data-volume/{crash,clone/crash,hostile-annotations}.test.ts", "exhaustive"],
   ["test/{bench/corpus,cmd/bench/peers}.test.ts", "exhaustive"],
-  // Large collections of inputs, which take ten minutes on two slow cores.
-  ["test/{inputs,oracle}/**", "sweep"],
+  // Large collections of inputs.
+  ["test/{inputs,regressions,oracle,hostile}/**", "sweep"],
+  ["test/formats/codecs/{skipped-zeros,xz/zero-blocks}.test.ts", "sweep"],
   ["test/importer/download/random-server.test.ts", "sweep"],
 ];
 
