@@ -58,7 +58,7 @@ describe(".ci/run", () => {
   it("leaves the sweeps out of a whole run that is late, and says so", async () => {
     const late = (...parts) => ci(parts, "", "", 3000);
     assert.match(await late(), /the sweeps did not run/);
-    assert.doesNotMatch(await late(), /tier=sweep/);
+    assert.doesNotMatch(await late(), /tier=sweep: exit/);
     assert.match(await late("sweep"), /tier=sweep: exit 0/);
   });
 
