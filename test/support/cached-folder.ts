@@ -10,7 +10,7 @@ export function ensureFolder(folder: string, fill: (unfinished: string) => void)
   fs.mkdirSync(path.dirname(folder), { recursive: true });
   using unfinished = fs.mkdtempDisposableSync(`${folder}.`);
   fill(unfinished.path);
-  // Some tests read the cache as other users.
+  // mkdtemp gives only the owner access.
   fs.chmodSync(unfinished.path, 0o755);
   try {
     fs.renameSync(unfinished.path, folder);

@@ -6,7 +6,7 @@ import type { NbdExport } from "./nbd-client.ts";
 
 /**
  * A reply gets its buffer only when it arrives, and it gets the one that was freed last. That buffer is still in the
- * CPU's cache, which halves the cost of filling it.
+ * CPU's cache, so it is cheaper to fill.
  * @param readLength the longest read
  */
 export function pendingReads(client: NbdExport, atOnce: number, readLength: number): PieceQueue {
