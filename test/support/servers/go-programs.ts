@@ -11,6 +11,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
+import { ensureFolder } from "../cached-folder.ts";
 import { requireTools, TEST_CACHE } from "../tools.ts";
 import { skipped } from "../skip.ts";
 
@@ -147,7 +148,6 @@ async function isNewEnough(go: string): Promise<boolean> {
   }
 }
 
-/** Under another name first: two test processes may do it at the same time, and the one that comes second is not needed. */
 async function fetchToolchain(version: string, sha256: string, folder: string): Promise<void> {
   const reason = requireTools("unzip");
   if (reason !== false) throw new Error(reason);
@@ -161,11 +161,7 @@ async function fetchToolchain(version: string, sha256: string, folder: string): 
       const entries = fs.readdirSync(path.join(unpacked, tools), { recursive: true, withFileTypes: true });
       for (const entry of entries) fs.chmodSync(path.join(entry.parentPath, entry.name), 0o755);
     }
-    try {
-      fs.renameSync(unpacked, folder);
-    } catch (error) {
-      if (!fs.existsSync(folder)) throw error;
-    }
+    ensureFolder(folder, (unfinished) => fs.renameSync(unpacked, unfinished));
   });
 }
 
