@@ -80,7 +80,7 @@ export function planTarget(draft: DataVolumeDraft): void {
     rendered = renderClaim(dataVolume, cluster, size);
   }
   if ("refused" in rendered) {
-    // Forklift gives up at ErrClaimNotValid, so nothing that passes by itself may have that reason.
+    // Forklift after 5.0.1 gives up at ErrClaimNotValid, so nothing that passes by itself may have that reason.
     const reason = rendered.awaitsProfile ? "StorageProfileNotReady" : "ErrClaimNotValid";
     return draft.problem(reason, `Cannot create the PVC: ${rendered.refused}`, { phase: "" });
   }
@@ -180,7 +180,7 @@ function reportUnsupported(draft: DataVolumeDraft, dataVolume: DataVolume): bool
     unsupportedOverlays(dataVolume) ??
     unsupportedReference(externalReference(dataVolume));
   if (unsupported !== undefined) draft.problem(SOURCE_NOT_SUPPORTED, unsupported);
-  // This reason fails Forklift's plan with the message. At any other, Forklift would wait for ever.
+  // Forklift after 5.0.1 fails its plan at this reason, with the message. At any other, it would wait for ever.
   const missing = missingExport(dataVolume.spec, annotationsOf(dataVolume));
   if (missing !== undefined) draft.problem("ErrClaimNotValid", missing);
   return (unsupported ?? missing) !== undefined;
