@@ -382,7 +382,7 @@ describe("a multi-stage import", () => {
 });
 
 describe("the NBD export of a vddk source", () => {
-  it("is needed by a warm migration, which fails Forklift's plan at once without it", async () => {
+  it("is needed by a warm migration, which reports ErrClaimNotValid at once without it", async () => {
     const warm = new WarmMigration();
     await warm.start({ [ANNOTATIONS.nbdConnection]: "" });
     assert.deepEqual([await stateAtRest(warm), warm.cluster.all(PVC)], ["ErrClaimNotValid", []]);
