@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { it } from "node:test";
 import { checkpoints, withStages } from "../support/drivers/stages.ts";
+import { loggedNumber } from "../support/process/transfer-workers.ts";
 import { goProgram } from "../support/servers/go-programs.ts";
 import { runCommands } from "../support/servers/guest-disk.ts";
 import { requireWarmVmware, withWarmVm } from "../support/servers/warm-vmware.ts";
@@ -40,7 +41,7 @@ for (const [kind, controller, more] of [
           const { log } = await stages.succeeds(env, disk.bytes());
           const stage = { checkpoint: id, changeId: changeIds[0], size };
           assert.deepEqual(stages.last, controller === "decant" ? stage : undefined);
-          if (previous !== "") assert.ok(Number(/"bytesRead":(\d+)/.exec(log)?.[1]) < 20 * MIB, log);
+          if (previous !== "") assert.ok(loggedNumber(log, "bytesRead") < 20 * MIB, log);
           previous = changeIds[0]!;
         }
         if (kind === "filesystem") assert.equal(fs.statSync(stages.disk).blocks * 512 >= size, "PREALLOCATION" in more);

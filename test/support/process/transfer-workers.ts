@@ -146,8 +146,9 @@ export async function listeningPort(log: () => string): Promise<number> {
   return loggedNumber(log(), "port");
 }
 
+/** The field's last value, because a slow run also logs its figures so far. */
 export function loggedNumber(log: string, field: string): number {
-  return Number(new RegExp(`"${field}":(\\d+)`).exec(log)?.[1]);
+  return Number(new RegExp(`^.*"${field}":(\\d+)`, "s").exec(log)?.[1]);
 }
 
 /** Starts a request on its own connection; the caller writes the body. */
