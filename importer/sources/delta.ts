@@ -1,6 +1,7 @@
 /**
  * What the sources of a multi-stage import have in common.
  */
+import { orUnderCdi } from "../../formats/remedy.ts";
 import type { Stage } from "../contract/stage.ts";
 import type { PieceRange } from "../io/piece-queue.ts";
 
@@ -16,5 +17,8 @@ export interface BaseDisk {
   read(range: PieceRange): Uint8Array;
 }
 
-/** The remedy if no delta can bring the copy up to date. */
-export const START_OVER = "Copy the whole disk again, with an empty previous checkpoint.";
+/** The remedy if no delta can bring the copy up to date. CDI ignores edits of a stage that has started. */
+export const START_OVER = orUnderCdi(
+  "Copy the whole disk again, with an empty previous checkpoint.",
+  "Copy the whole disk again: restart the Forklift plan, or create the DataVolume again with only the newest checkpoint, whose previous must be empty.",
+);

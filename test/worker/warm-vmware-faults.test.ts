@@ -79,7 +79,7 @@ it("a delta from VMware under decant's controller", { skip }, (t) =>
       [
         "has a void change ID",
         { ...lastStage({ changeId: changeIdOf(9, 1) }), ...checkpoints(second.id, first.id) },
-        /been reset/,
+        /been reset.* again, with an empty previous checkpoint/,
       ],
     ] as const) {
       await t.test(
@@ -137,12 +137,17 @@ it("a stage from VMware under CDI", { skip }, (t) =>
     const delta = { ...vm.environment(), ...checkpoints(second.id, first.id) };
 
     await t.test("is refused as a delta without a disk, or on a shorter or another one", async () => {
-      await stages.refuses(delta, /is not a finished disk/);
+      await stages.refuses(delta, /is not a finished disk.*create the DataVolume again with only/);
       assert.ok(!fs.existsSync(stages.disk));
       fs.copyFileSync(disks[2]!.frozenFile, stages.disk);
-      await stages.refuses(delta, /has 16777216 bytes, but .* has only 8388608/);
+      await stages.refuses(delta, /has 16777216 bytes, but .* has only 8388608.*create the DataVolume again with only/);
       fs.copyFileSync(disks[1]!.frozenFile, stages.disk);
-      await stages.refuses(delta, /hold different disks/);
+      await stages.refuses(delta, /hold different disks.*create the DataVolume again with only/);
+    });
+
+    await t.test("says to create the DataVolume again, since CDI ignores an edited checkpoint", async () => {
+      const env = { ...delta, ...checkpoints(second.id, changeIdOf(9, 1)) };
+      await stages.refuses(env, /been reset.*create the DataVolume again with only/);
     });
 
     await t.test("takes the change ID from a previous snapshot that still exists", async () => {

@@ -3,6 +3,7 @@
  * is behind a port, but the two must agree wherever nothing has changed.
  */
 import { alignDown, KIB, MIB } from "../../../formats/helpers/bytes.ts";
+import { advise } from "../../../formats/remedy.ts";
 import { SourceError } from "../../errors.ts";
 import type { PieceRange } from "../../io/piece-queue.ts";
 import { START_OVER, type BaseDisk } from "../delta.ts";
@@ -24,7 +25,7 @@ export async function requireSameBase(client: NbdExport, changed: ChangedBlocks,
     if (exported.equals(base.read({ start, end }))) return;
     const message = `${client.name} and the volume hold different disks: they differ at ${start}, where vSphere reports no change`;
     throw new SourceError("SOURCE_CHANGED", message, {
-      remedy: `Check that the NBD address is this disk's. If it is, the volume is wrong. ${START_OVER}`,
+      remedy: advise`Check that the NBD address is this disk's. If it is, the volume is wrong. ${START_OVER}`,
     });
   };
   await Promise.all(

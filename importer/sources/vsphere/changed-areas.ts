@@ -4,6 +4,7 @@
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { children } from "../../../formats/archives/xml.ts";
 import { amended } from "../../../formats/errors.ts";
+import { advise } from "../../../formats/remedy.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { START_OVER, type BaseDisk } from "../delta.ts";
 import { ChangedBlocks } from "./changed-blocks.ts";
@@ -76,5 +77,7 @@ async function changeIdOf({ inventory, state, disk }: ChosenDisk, { checkpoint, 
 
 function explainFault(error: unknown): never {
   if (!(error instanceof SourceError) || !UNKNOWN_CHANGE_ID.includes(faultType(error))) throw error;
-  throw amended(error, { remedy: `Changed block tracking may have been reset since the last stage. ${START_OVER}` });
+  throw amended(error, {
+    remedy: advise`Changed block tracking may have been reset since the last stage. ${START_OVER}`,
+  });
 }
