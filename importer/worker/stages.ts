@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { SECTOR } from "../../formats/helpers/bytes.ts";
-import { advise } from "../../formats/remedy.ts";
+import { advise, orUnderCdi } from "../../formats/remedy.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import { followsStage, knownStage, MAX_CHECKPOINT_LENGTH, RECREATE_LARGER, type Stage } from "../contract/stage.ts";
 import type { Volume } from "../contract/target-size.ts";
@@ -59,7 +59,7 @@ export function baseDiskOf(volume: Volume, paths: WorkerPaths, request: ImportRe
       if (size === (stage?.size ?? size) && size <= room) return;
       const before = size === (stage?.size ?? size) ? `${name} has only ${room}` : `it had ${stage?.size} before`;
       throw new UsageError(`the source's disk has ${size} bytes, but ${before}`, {
-        remedy: advise`${START_OVER} If the disk no longer fits on its PVC, ${RECREATE_LARGER}.`,
+        remedy: advise`${START_OVER} If the disk no longer fits on its PVC, ${orUnderCdi(RECREATE_LARGER, "also raise the size")}.`,
       });
     },
     read: ({ start, end }) => targetCall("read", name, () => readVolume(name, start, end - start)),

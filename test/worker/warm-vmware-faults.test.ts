@@ -140,7 +140,10 @@ it("a stage from VMware under CDI", { skip }, (t) =>
       await stages.refuses(delta, /is not a finished disk.*create the DataVolume again with only/);
       assert.ok(!fs.existsSync(stages.disk));
       fs.copyFileSync(disks[2]!.frozenFile, stages.disk);
-      await stages.refuses(delta, /has 16777216 bytes, but .* has only 8388608.*create the DataVolume again with only/);
+      await stages.refuses(
+        delta,
+        /has 16777216 bytes, but .* has only 8388608.*again with only.*PVC, also raise the size\./,
+      );
       fs.copyFileSync(disks[1]!.frozenFile, stages.disk);
       await stages.refuses(delta, /hold different disks.*create the DataVolume again with only/);
     });
