@@ -49,6 +49,11 @@ const LARGER_DISKS: Check = {
 
 /** A plan does not say whether it will use VDDK. */
 const CHECK_PLANS = "Check that those from vSphere use the copy appliance, as in docs/tasks/warm-migration.md";
+const KEEP_IMPORTER = "Keep CDI's own importer while you need these";
+/** A swap back would hand the remaining stages of every migration to CDI's importer. */
+const SWAP_BACK =
+  "Let the warm migrations that decant is copying finish. Then give CDI its own importer back, as in docs/try-in-cdi.md";
+const USE_NBD = `Create them again with an NBD server, as in docs/tasks/warm-migration.md, or use VDDK as follows. ${SWAP_BACK}`;
 
 const IMAGE_NAME = /^[\w.:/@-]{1,400}/;
 
@@ -70,9 +75,6 @@ function imageIn({ spec }: Deployment, variable: string): string {
 
 export async function checkImporter(client: Client, controller: Deployment): Promise<readonly Check[]> {
   const isSwapped = usesDecant(controller);
-  const remedy = isSwapped
-    ? "Give CDI its own importer back, as in docs/try-in-cdi.md"
-    : "Keep CDI's own importer while you need these";
   const unfinished = (await listAll<DataVolume>(client, CACHED_KINDS.DataVolume)).filter(
     ({ status }) => status?.phase !== "Succeeded",
   );
@@ -81,14 +83,14 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
   const plans = (await listAll<ForkliftPlan>(client, FORKLIFT_PLANS)).filter(
     ({ spec }) => (spec?.warm === true || spec?.type === "warm") && spec.archived !== true,
   );
-  const unsupported = (name: string, objects: readonly KubeObject[]): Check =>
+  const unsupported = (name: string, objects: readonly KubeObject[], afterSwap: string): Check =>
     objects.length === 0
       ? { name, found: "not supported; none in use" }
-      : { name, found: `not supported; used by ${namesOf(objects)}`, remedy };
+      : { name, found: `not supported; used by ${namesOf(objects)}`, remedy: isSwapped ? afterSwap : KEEP_IMPORTER };
   const checks = [
     ...checkVersion(version),
-    unsupported("OpenStack populators", await listAll(client, OPENSTACK_POPULATORS)),
-    unsupported("warm imports that need VDDK", unfinished.filter(needsVddk)),
+    unsupported("OpenStack populators", await listAll(client, OPENSTACK_POPULATORS), SWAP_BACK),
+    unsupported("warm imports that need VDDK", unfinished.filter(needsVddk), USE_NBD),
     ...(plans.length === 0 ? [] : [{ name: "warm plans", found: namesOf(plans), remedy: CHECK_PLANS }]),
     ...(usesDecant(controller, "OVIRT_POPULATOR_IMAGE")
       ? [

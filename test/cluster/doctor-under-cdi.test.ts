@@ -132,6 +132,12 @@ describe("a cluster with CDI", { skip }, () => {
     assert.match((await report()).stdout, /^ {2}warm imports that need VDDK +default\/staged$/m);
     await assertUnsafe(/^! OpenStack populators .* default\/glance$/m);
     await assertUnsafe(/^! warm plans +default\/warm$/m);
+    const advice = async () => (await report()).stdout.replaceAll(/\s+/g, " ");
+    assert.match(await advice(), /glance Let the warm migrations .* finish\. Then give CDI its own importer back/);
+    assert.match(await advice(), /staged Create them again with an NBD server.* finish\. Then give CDI its own/);
+    setImage("IMPORTER_IMAGE", "cdi-importer");
+    assert.match(await advice(), /glance Keep CDI's own importer .* default\/staged Keep CDI's own importer/);
+    setImage("IMPORTER_IMAGE", DECANT);
   });
 
   it("hands over exactly decant's CRDs with the manual's command", () => {
