@@ -52,8 +52,10 @@ const CHECK_PLANS = "Check that those from vSphere use the copy appliance, as in
 const KEEP_IMPORTER = "Keep CDI's own importer while you need these";
 /** A swap back would hand the remaining stages of every migration to CDI's importer. */
 const SWAP_BACK =
-  "Let the warm migrations that decant is copying finish. Then give CDI its own importer back, as in docs/try-in-cdi.md";
-const USE_NBD = `Create them again with an NBD server, as in docs/tasks/warm-migration.md, or use VDDK as follows. ${SWAP_BACK}`;
+  "Give CDI its own importer back, as in docs/try-in-cdi.md, but first let decant finish the warm migrations that it can copy";
+const USE_NBD = "If CDI has no VDDK, create them again with an NBD server instead, as in docs/tasks/warm-migration.md";
+/** An older CDI does not pass a DataVolume's NBD address to the importer. */
+const NBD_MINOR_VERSION = 67;
 
 const IMAGE_NAME = /^[\w.:/@-]{1,400}/;
 
@@ -83,6 +85,8 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
   const plans = (await listAll<ForkliftPlan>(client, FORKLIFT_PLANS)).filter(
     ({ spec }) => (spec?.warm === true || spec?.type === "warm") && spec.archived !== true,
   );
+  const passesNbd = (minorOf(version) ?? Infinity) >= NBD_MINOR_VERSION;
+  const vddkOnly = unfinished.filter((one) => (passesNbd ? needsVddk(one) : missingExport(one.spec, {}) !== undefined));
   const unsupported = (name: string, objects: readonly KubeObject[], afterSwap: string): Check =>
     objects.length === 0
       ? { name, found: "not supported; none in use" }
@@ -90,7 +94,7 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
   const checks = [
     ...checkVersion(version),
     unsupported("OpenStack populators", await listAll(client, OPENSTACK_POPULATORS), SWAP_BACK),
-    unsupported("warm imports that need VDDK", unfinished.filter(needsVddk), USE_NBD),
+    unsupported("warm imports that need VDDK", vddkOnly, passesNbd ? `${SWAP_BACK}. ${USE_NBD}` : SWAP_BACK),
     ...(plans.length === 0 ? [] : [{ name: "warm plans", found: namesOf(plans), remedy: CHECK_PLANS }]),
     ...(usesDecant(controller, "OVIRT_POPULATOR_IMAGE")
       ? [
