@@ -53,7 +53,8 @@ const KEEP_IMPORTER = "Keep CDI's own importer while you need these";
 /** A swap back would hand the remaining stages of every migration to CDI's importer. */
 const SWAP_BACK =
   "Give CDI its own importer back, as in docs/try-in-cdi.md, but first let decant finish the warm migrations that it can copy";
-const USE_NBD = "If CDI has no VDDK, create them again with an NBD server instead, as in docs/tasks/warm-migration.md";
+const USE_NBD =
+  "If CDI has no VDDK, create the listed DataVolumes again with an NBD server instead, as in docs/tasks/warm-migration.md";
 /** An older CDI does not pass a DataVolume's NBD address to the importer. */
 const NBD_MINOR_VERSION = 67;
 

@@ -36,6 +36,9 @@ export function followsStage(previous: string, last: Stage): boolean {
   return previous === last.checkpoint || previous === last.changeId;
 }
 
+/** Setting `finalCheckpoint` afterwards would not finish the migration. */
+export const ONLY_NEWEST =
+  "only the newest checkpoint, whose previous must be empty. If that checkpoint is the cutover, also set finalCheckpoint";
+
 /** A grown disk needs a whole copy anyway, and neither a prime nor every class's PVC can be expanded. */
-export const RECREATE_LARGER =
-  "create the DataVolume again with a larger size, and with only the newest checkpoint, whose previous must be empty";
+export const RECREATE_LARGER = `create the DataVolume again with a larger size, and with ${ONLY_NEWEST}`;

@@ -2,7 +2,7 @@
  * What the sources of a multi-stage import have in common.
  */
 import { orUnderCdi } from "../../formats/remedy.ts";
-import type { Stage } from "../contract/stage.ts";
+import { ONLY_NEWEST, type Stage } from "../contract/stage.ts";
 import type { PieceRange } from "../io/piece-queue.ts";
 
 /** The disk that earlier stages have left on the target, and to which a delta is applied. */
@@ -20,5 +20,5 @@ export interface BaseDisk {
 /** The remedy if no delta can bring the copy up to date. CDI ignores edits of a stage that has started. */
 export const START_OVER = orUnderCdi(
   "Copy the whole disk again, with an empty previous checkpoint.",
-  "Copy the whole disk again: restart the Forklift plan, or create the DataVolume again with only the newest checkpoint, whose previous must be empty.",
+  `Copy the whole disk again: restart the Forklift plan, or create the DataVolume again with ${ONLY_NEWEST}.`,
 );

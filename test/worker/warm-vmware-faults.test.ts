@@ -47,7 +47,10 @@ it("a stage that does not fit says to create the DataVolume again, instead of ed
     const { id } = await vm.snapshot();
     const { message } = await stages.start({ ...vm.environment(), ...checkpoints(id), IMPORTER_IMAGE_SIZE: "4Mi" })
       .ended;
-    assert.match(message, /needs a size of at least \d+Mi\. So create the DataVolume again .*TARGET_TOO_SMALL/);
+    assert.match(
+      message,
+      /needs a size of at least \d+Mi\. So create the DataVolume again .*finalCheckpoint.*TARGET_TOO_SMALL/,
+    );
     assert.doesNotMatch(message, /Raise|kubectl edit/);
   }),
 );
@@ -150,7 +153,7 @@ it("a stage from VMware under CDI", { skip }, (t) =>
 
     await t.test("says to create the DataVolume again, since CDI ignores an edited checkpoint", async () => {
       const env = { ...delta, ...checkpoints(second.id, changeIdOf(9, 1)) };
-      await stages.refuses(env, /been reset.*create the DataVolume again with only/);
+      await stages.refuses(env, /been reset.*create the DataVolume again with only.*set finalCheckpoint/);
     });
 
     await t.test("takes the change ID from a previous snapshot that still exists", async () => {
