@@ -34,7 +34,7 @@ interface Row {
   readonly phase: string;
   /** No prime PVC or worker is created until a consumer on node 2, or a PV, exists. */
   readonly waits?: "for a consumer" | "for a volume";
-  /** Populator path: the node of the prime PVC's volume. */
+  /** The node of the volume, if one was selected. */
   readonly node?: string;
   /** In place: the worker is created before its PVC is bound, so that it can be the first consumer. */
   readonly early?: boolean;
@@ -63,6 +63,13 @@ const GATE_ON: readonly Row[] = [
   // In place, WaitForFirstConsumer: without and with the annotation. CDI shows WaitForFirstConsumer for both.
   { name: "consumer", storageClass: LOCAL_PATH, phase: "WaitForFirstConsumer", waits: "for a consumer" },
   { name: "worker", storageClass: LOCAL_PATH, annotations: immediate("false"), phase: "Pending", early: true },
+  {
+    name: "worker-on-node",
+    storageClass: LOCAL_PATH,
+    annotations: { ...immediate(""), ...ON_NODE },
+    phase: "Pending",
+    node: NODE,
+  },
 ];
 
 const GATE_OFF: readonly Row[] = [
@@ -168,7 +175,8 @@ describe(
         const made = await history.untilMade("persistentvolumeclaims", await imports.primeName(name));
         assert.equal(made.metadata.annotations?.[ANNOTATIONS.selectedNode], node, name);
         assert.equal(pod.spec.nodeName, node, name);
-      } else {
+      } else if (node === undefined) {
+        // With a selected node the provisioner does not wait for the worker, so either may come first.
         const states = history.states("persistentvolumeclaims", name);
         const bound = states.find(({ status }) => status?.phase === "Bound");
         assert.equal(
