@@ -38,7 +38,7 @@ export function followsStage(previous: string, last: Stage): boolean {
 
 /** Setting `finalCheckpoint` afterwards would not finish the migration. */
 export const ONLY_NEWEST =
-  "only the newest checkpoint, whose previous must be empty. If that checkpoint is the cutover, also set finalCheckpoint";
+  "only the newest checkpoint, whose previous must be empty. If that checkpoint is the cutover and the VM has stayed off, also set finalCheckpoint to true";
 
 /** A grown disk needs a whole copy anyway, and neither a prime nor every class's PVC can be expanded. */
 export const RECREATE_LARGER = `create the DataVolume again with a larger size, and with ${ONLY_NEWEST}`;

@@ -153,7 +153,10 @@ it("a stage from VMware under CDI", { skip }, (t) =>
 
     await t.test("says to create the DataVolume again, since CDI ignores an edited checkpoint", async () => {
       const env = { ...delta, ...checkpoints(second.id, changeIdOf(9, 1)) };
-      await stages.refuses(env, /been reset.*create the DataVolume again with only.*set finalCheckpoint/);
+      await stages.refuses(
+        env,
+        /been reset.*create the DataVolume again with only.*stayed off.*finalCheckpoint to true/,
+      );
     });
 
     await t.test("takes the change ID from a previous snapshot that still exists", async () => {

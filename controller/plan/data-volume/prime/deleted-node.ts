@@ -13,6 +13,7 @@ import { warnOnce } from "../claim-events.ts";
 import { claimToFill, fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { requestedNode } from "../user-annotations.ts";
 import { hasTerminalError, isRetryDue } from "../worker/retry.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { wantsPrime } from "./prime.ts";
@@ -53,8 +54,9 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
   const node = annotationsOf(pinned[0])[ANNOTATIONS.selectedNode];
   // The user has named this node on the DataVolume, and it may not have joined the cluster yet. So wait for it instead
   // of choosing another.
-  if (annotationsOf(dataVolume)[ANNOTATIONS.selectedNode] === node) {
-    const remedy = `Let it join, or remove the annotation ${ANNOTATIONS.selectedNode} from the DataVolume`;
+  const requested = requestedNode(observed);
+  if (requested === node) {
+    const remedy = `Let it join, or change or remove the DataVolume's annotation ${ANNOTATIONS.selectedNode}`;
     return waitForUser(draft, target, `Node ${node} does not exist. ${remedy}`);
   }
   if (holdsStage(prime)) {
@@ -78,7 +80,7 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
     }
     if (!discard(draft, prime)) return true;
   }
-  if (pinned.includes(target)) draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined });
+  if (pinned.includes(target)) draft.annotate(target, { [ANNOTATIONS.selectedNode]: requested });
   draft.event(
     dataVolume ?? target,
     "Warning",
