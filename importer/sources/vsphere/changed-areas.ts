@@ -78,6 +78,6 @@ async function changeIdOf({ inventory, state, disk }: ChosenDisk, { checkpoint, 
 function explainFault(error: unknown): never {
   if (!(error instanceof SourceError) || !UNKNOWN_CHANGE_ID.includes(faultType(error))) throw error;
   throw amended(error, {
-    remedy: advise`Changed block tracking may have been reset since the last stage. ${START_OVER}`,
+    remedy: advise`The previous checkpoint may be wrong, or changed block tracking may have been reset. ${START_OVER}`,
   });
 }
