@@ -6,7 +6,7 @@ import type { DataVolume } from "../../api/cdi.ts";
 import { defined } from "../../api/defined.ts";
 import type { Claim, StringMap } from "../../api/kube.ts";
 import { annotationsOf } from "../../api/metadata.ts";
-import { ANNOTATIONS, annotationsThatAre } from "../../api/names.ts";
+import { annotationsThatAre } from "../../api/names.ts";
 import { isControlledBy } from "../../api/ownership.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 
@@ -24,12 +24,6 @@ export function userAnnotations(objects: Objects): StringMap {
   for (const name of OF_EITHER) annotations[name] = annotationsOf(dataVolume)[name] ?? annotationsOf(target)[name];
   for (const name of OF_ANY_DATA_VOLUME) annotations[name] = annotationsOf(dataVolume ?? target)[name];
   return defined(annotations) as StringMap;
-}
-
-/** The node that the DataVolume asks for. A PVC's own annotation does not count, since the scheduler writes it too. */
-export function requestedNode(objects: Objects): string | undefined {
-  const owner = settingsOwner(objects);
-  return (owner === objects.dataVolume && annotationsOf(owner)[ANNOTATIONS.selectedNode]) || undefined;
 }
 
 /** The DataVolume, unless there is a PVC that it does not control. Sharing the PVC's name is not enough. */

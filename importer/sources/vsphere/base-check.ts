@@ -25,7 +25,7 @@ export async function requireSameBase(client: NbdExport, changed: ChangedBlocks,
     if (exported.equals(base.read({ start, end }))) return;
     const message = `${client.name} and the volume hold different disks: they differ at ${start}, where vSphere reports no change`;
     throw new SourceError("SOURCE_CHANGED", message, {
-      remedy: advise`Check that the NBD address is this disk's, and do not use it again if it is not. If it is, the previous checkpoint or the volume is wrong. ${START_OVER}`,
+      remedy: advise`First make sure that the NBD address is this disk's, and correct it if needed. If it was right, the previous checkpoint or the volume is wrong. ${START_OVER}`,
     });
   };
   await Promise.all(

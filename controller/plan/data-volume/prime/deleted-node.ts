@@ -13,7 +13,6 @@ import { warnOnce } from "../claim-events.ts";
 import { claimToFill, fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
-import { requestedNode } from "../user-annotations.ts";
 import { hasTerminalError, isRetryDue } from "../worker/retry.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { wantsPrime } from "./prime.ts";
@@ -54,9 +53,9 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
   const node = annotationsOf(pinned[0])[ANNOTATIONS.selectedNode];
   // The user has named this node on the DataVolume, and it may not have joined the cluster yet. So wait for it instead
   // of choosing another.
-  const requested = requestedNode(observed);
+  const requested = annotationsOf(dataVolume)[ANNOTATIONS.selectedNode] || undefined;
   if (requested === node) {
-    const remedy = `Let it join, or change or remove the DataVolume's annotation ${ANNOTATIONS.selectedNode}`;
+    const remedy = `Let it join, or name another node in the DataVolume's annotation ${ANNOTATIONS.selectedNode}`;
     return waitForUser(draft, target, `Node ${node} does not exist. ${remedy}`);
   }
   if (holdsStage(prime)) {
@@ -85,7 +84,7 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
     dataVolume ?? target,
     "Warning",
     "NodeDeleted",
-    `Node ${node} is gone: the disk is populated on another node`,
+    `Node ${node} does not exist: the disk will be populated on another node`,
   );
   return true;
 }

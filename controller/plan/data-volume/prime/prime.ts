@@ -23,7 +23,7 @@ import { reservedVolume } from "../handover/volume-reservation.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { hasGeneratedSource } from "../target/take-over.ts";
 import { SOURCE_NOT_SUPPORTED, missingExport, unsupportedSource } from "../target/unsupported.ts";
-import { requestedNode, userAnnotations } from "../user-annotations.ts";
+import { userAnnotations } from "../user-annotations.ts";
 import { RESET_WORKER_STATE } from "../worker/retry.ts";
 import { primeClaim } from "./prime-claim.ts";
 import { primeReadiness, refusedNode } from "./readiness.ts";
@@ -122,7 +122,6 @@ function reportRejection(draft: DataVolumeDraft, target: Claim, name: string): b
  * Retries provisioning on another node. A provisioner that fails on the selected node removes the selected-node
  * annotation, so that the scheduler picks another. But it removes it from the prime, and the scheduler reads the
  * target. So this deletes the prime, which holds no data yet, and removes the annotation from the target.
- * If the DataVolume asks for a node, the next prime is created there: the VM's other disks may be on it.
  */
 export function restartElsewhere(draft: DataVolumeDraft, target: Claim, prime: Claim): void {
   const { uid, deletionTimestamp } = prime.metadata;
@@ -140,20 +139,14 @@ export function restartElsewhere(draft: DataVolumeDraft, target: Claim, prime: C
   const { pending, now } = draft.observed;
   const cause = pending?.claim === prime.metadata.name && pending.isWarning === true ? pending.message : undefined;
   const restMs = EVENT_WAIT_MS - ageMs(prime, now);
-  // The same wait spaces out the attempts on one node.
-  const requested = requestedNode(draft.observed);
-  if ((cause === undefined || requested === node) && restMs > 0) return draft.requeue(restMs);
+  if (cause === undefined && restMs > 0) return draft.requeue(restMs);
   if (!discard(draft, prime)) return;
   // With immediate binding the prime starts without a node, and gets none while a quota blocks its worker. No
   // provisioner has failed then, so the target keeps its node, and the next prime gets it.
   const wasAsked = (cause ?? annotationsOf(prime)[ANNOTATIONS.storageProvisioner]) !== undefined;
   if (bindsImmediately(target) && !wasAsked) return;
-  const next =
-    requested === undefined
-      ? "another node will be selected"
-      : `node ${requested} is tried next, as the DataVolume's annotation ${ANNOTATIONS.selectedNode} asks`;
-  const message = `No volume could be provisioned on node ${node}: ${next}${cause ? `. The provisioner reports: ${cause}` : ""}`;
-  draft.annotate(target, { [ANNOTATIONS.selectedNode]: requested, [ANNOTATIONS.provisioningError]: message });
+  const message = `No volume could be provisioned on node ${node}: another node will be selected${cause ? `. The provisioner reports: ${cause}` : ""}`;
+  draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined, [ANNOTATIONS.provisioningError]: message });
   claimEvent(draft, target, "Warning", REASON, message);
 }
 
