@@ -133,20 +133,16 @@ describe("a lost node", () => {
     assert.deepEqual(await outcome(cluster), ["Succeeded", "second"]);
   });
 
-  for (const [change, node] of [
-    ["it joins", "new"],
-    ["the annotation is removed", undefined],
-    ["the annotation names another node", "node-1"],
-  ]) {
-    it(`that the DataVolume names is waited for until ${change}`, async () => {
+  for (const joins of [true, false]) {
+    it(`that the DataVolume names is waited for until ${joins ? "it joins" : "the annotation is removed"}`, async () => {
       const cluster = await goldenCluster();
       const annotations = { ...IMMEDIATE, [ANNOTATIONS.selectedNode]: "new" };
       await start(cluster, fromUrl("base"), WAITING_CSI_CLASS, { namespace: GOLDEN, annotations });
       assert.deepEqual(await outcome(cluster), ["NodeNotReady", undefined]);
-      if (node === "new") cluster.model.nodeName = node;
-      else await cluster.annotate(vm(cluster), { [ANNOTATIONS.selectedNode]: node ?? null });
+      if (joins) cluster.model.nodeName = "new";
+      else await cluster.annotate(vm(cluster), { [ANNOTATIONS.selectedNode]: null });
       assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
-      assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.selectedNode], node);
+      assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.selectedNode], joins ? "new" : undefined);
     });
   }
 

@@ -53,9 +53,8 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
   const node = annotationsOf(pinned[0])[ANNOTATIONS.selectedNode];
   // The user has named this node on the DataVolume, and it may not have joined the cluster yet. So wait for it instead
   // of choosing another.
-  const requested = annotationsOf(dataVolume)[ANNOTATIONS.selectedNode] || undefined;
-  if (requested === node) {
-    const remedy = `Let it join, or name another node in the DataVolume's annotation ${ANNOTATIONS.selectedNode}`;
+  if (annotationsOf(dataVolume)[ANNOTATIONS.selectedNode] === node) {
+    const remedy = `Let it join, or remove the annotation ${ANNOTATIONS.selectedNode} from the DataVolume to allow any node`;
     return waitForUser(draft, target, `Node ${node} does not exist. ${remedy}`);
   }
   if (holdsStage(prime)) {
@@ -79,12 +78,12 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
     }
     if (!discard(draft, prime)) return true;
   }
-  if (pinned.includes(target)) draft.annotate(target, { [ANNOTATIONS.selectedNode]: requested });
+  if (pinned.includes(target)) draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined });
   draft.event(
     dataVolume ?? target,
     "Warning",
     "NodeDeleted",
-    `Node ${node} does not exist: the disk will be populated on another node`,
+    `Node ${node} is gone: the disk is populated on another node`,
   );
   return true;
 }
