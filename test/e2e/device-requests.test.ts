@@ -34,6 +34,7 @@ describe(
     let folder;
     before(() => {
       for (let island = 0; island < ISLANDS; island++) randomFillSync(disk, 4 * island * ISLAND, ISLAND);
+      disk.fill(1, 0, 512);
       folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-holes-"));
       fs.writeFileSync(path.join(folder, "raw"), disk);
       execFileSync("sh", ["-ec", "qemu-img convert -f raw -O qcow2 raw qcow2; gzip -1k raw qcow2"], { cwd: folder });

@@ -103,10 +103,10 @@ function hasRange({ headers }: { readonly headers: IncomingMessage["headers"] })
   return headers.range !== undefined;
 }
 
-/** Incompressible bytes. */
+/** Incompressible bytes, behind a first sector that cannot show a signature by chance. */
 function noise(length: number): Buffer {
   const piece = randomFillSync(Buffer.alloc(10 * MIB + 4096));
-  return Buffer.alloc(length, piece);
+  return Buffer.alloc(length, piece).fill(0, 0, 512);
 }
 
 describe("a 300 MB download whose connection drops 20 times", () => {
@@ -258,7 +258,7 @@ describe("nginx with limit_conn", { skip: requireTools("nginx"), concurrency: tr
   for (const most of [2, 1]) {
     it(`the download backs off after 503s and completes with ${most} connection(s) allowed`, async () => {
       await withFolder(async (folder) => {
-        const disk = randomFillSync(Buffer.alloc(24 * MIB));
+        const disk = noise(24 * MIB);
         fs.writeFileSync(path.join(folder, "disk.qcow2"), imageOf(disk, "qcow2"));
         const directives = `limit_conn all ${most}; limit_rate ${most === 1 ? 4 : 1}m; limit_rate_after 256k;`;
         const zone = "limit_conn_zone $binary_remote_addr zone=all:1m;";

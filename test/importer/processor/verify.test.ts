@@ -18,7 +18,9 @@ import { withFolder, withLoopDevice } from "../../support/system/loop-device.ts"
 import { requireLoopDevices } from "../../support/tools.ts";
 import { writeThreaded } from "../../support/system/inline-writes.ts";
 
-const disk = randomBytes(4 * MIB).fill(0, 2 * MIB, 3 * MIB);
+const disk = randomBytes(4 * MIB)
+  .fill(0, 0, 512)
+  .fill(0, 2 * MIB, 3 * MIB);
 
 describe("verification of a source that is read once", () => {
   it("succeeds for qcow2, VMDK, VHD and OVA streams, and for a gzip file on two threads", async (context) => {

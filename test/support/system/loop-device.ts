@@ -124,8 +124,18 @@ function fill(file: string, options: LoopDeviceOptions): void {
     fs.writeFileSync(file, "");
     fs.truncateSync(file, options.size);
   } else {
-    fs.writeFileSync(file, randomFillSync(Buffer.alloc(options.size)));
+    fs.writeFileSync(file, leftovers(options.size));
   }
+}
+
+/**
+ * Random bytes from 0x90 to 0x9f, which spell no signature. Some signatures have only two bytes, so about one device in
+ * 6,000 with bytes of any value shows one, and decant then refuses it as used.
+ */
+function leftovers(length: number): Uint8Array {
+  const words = randomFillSync(new Uint32Array(Math.ceil(length / 4)));
+  for (let at = 0; at < words.length; at++) words[at] = ((words[at] ?? 0) & 0x0f0f0f0f) | 0x90909090;
+  return new Uint8Array(words.buffer, 0, length);
 }
 
 function attach(file: string, sectorSize: number): string {

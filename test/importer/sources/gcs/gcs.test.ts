@@ -100,7 +100,7 @@ describe("source: GCS", () => {
   });
 
   it("verifies x-goog-hash for a resumed download that is unwrapped or read in order", async () => {
-    const large = randomBytes(5 * 1024 * 1024);
+    const large = randomBytes(5 * 1024 * 1024).fill(0, 0, 512);
     const packed = gzipSync(large, { level: 0 });
     const unwrapping = {
       decoders: "auto",
