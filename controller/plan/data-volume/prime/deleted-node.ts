@@ -54,7 +54,7 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
   // The user has named this node on the DataVolume, and it may not have joined the cluster yet. So wait for it instead
   // of choosing another.
   if (annotationsOf(dataVolume)[ANNOTATIONS.selectedNode] === node) {
-    const remedy = `Let it join, or remove the annotation ${ANNOTATIONS.selectedNode} from the DataVolume to allow any node`;
+    const remedy = `Let it join, or remove the annotation ${ANNOTATIONS.selectedNode} from the DataVolume to allow any node. If the name is misspelt, delete the DataVolume and create it again`;
     return waitForUser(draft, target, `Node ${node} does not exist. ${remedy}`);
   }
   if (holdsStage(prime)) {
