@@ -73,7 +73,7 @@ COPY --from=pack /out /
 FROM runtime
 LABEL org.opencontainers.image.title="decant" \
       org.opencontainers.image.description="Converts virtual-machine images to raw disks" \
-      org.opencontainers.image.version="0.18.0" \
+      org.opencontainers.image.version="0.19.0" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=companions /out/ /usr/bin/
 COPY --from=build /usr/lib/decant /usr/lib/decant

@@ -45,7 +45,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: controller
-          image: "decant:0.18.0"
+          image: "decant:0.19.0"
           command: [/usr/bin/decant, controller]
           args:
             - --metrics-port=8080

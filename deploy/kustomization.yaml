@@ -23,4 +23,4 @@ resources:
 images:
   - name: decant
     newName: decant
-    newTag: 0.18.0
+    newTag: 0.19.0

@@ -103,7 +103,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: upload-proxy
-          image: "decant:0.18.0"
+          image: "decant:0.19.0"
           command: [/usr/bin/decant, upload-proxy]
           args: [--probe-port=8080]
           ports:

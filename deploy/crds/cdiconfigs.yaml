@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-c1ed9afe337f
+    decant.dev/schema: 19000-c1ed9afe337f
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-c2c240687ef0
+    decant.dev/schema: 19000-c2c240687ef0
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

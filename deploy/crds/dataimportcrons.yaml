@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-19c9afe8ab02
+    decant.dev/schema: 19000-19c9afe8ab02
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

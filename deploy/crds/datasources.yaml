@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-fa7b22c8d59b
+    decant.dev/schema: 19000-fa7b22c8d59b
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-9e0a105031b1
+    decant.dev/schema: 19000-9e0a105031b1
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

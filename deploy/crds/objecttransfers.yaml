@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-cd58db7d9647
+    decant.dev/schema: 19000-cd58db7d9647
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

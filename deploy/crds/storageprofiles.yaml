@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-08783c0464aa
+    decant.dev/schema: 19000-08783c0464aa
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-47c2c852ce90
+    decant.dev/schema: 19000-47c2c852ce90
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

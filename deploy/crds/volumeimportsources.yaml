@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-7c49f791c81c
+    decant.dev/schema: 19000-7c49f791c81c
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 18000-85678d9be305
+    decant.dev/schema: 19000-85678d9be305
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

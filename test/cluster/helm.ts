@@ -11,7 +11,7 @@ import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { helmProgram } from "./programs.ts";
 
 export const CHART = path.join(ROOT, "deploy", "chart");
-export const RELEASED_MANIFESTS = path.join(import.meta.dirname, "deploy-of-0.17.0.yaml");
+export const RELEASED_MANIFESTS = path.join(import.meta.dirname, "deploy-of-0.18.0.yaml");
 /** They have fewer objects than today's. */
 export const OLD_MANIFESTS = path.join(import.meta.dirname, "deploy-of-0.1.0.yaml");
 

@@ -45,7 +45,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: importer
-          image: decant:0.18.0
+          image: decant:0.19.0
           command: [decant, import, --standalone]
           env:
             - name: IMPORTER_ENDPOINT

@@ -38,7 +38,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: importer
-          image: decant:0.18.0
+          image: decant:0.19.0
           command: [decant, import, --standalone, --keep-existing]
           env:
             - name: IMPORTER_ENDPOINT
@@ -73,7 +73,7 @@ spec:
       containers:
         # Replace this container with the one that uses /data/disk.img, such as QEMU.
         - name: vm
-          image: decant:0.18.0
+          image: decant:0.19.0
           command: [sh, -c, "trap exit TERM; ls -l /data/disk.img; sleep infinity & wait"]
           securityContext:
             allowPrivilegeEscalation: false

@@ -329,6 +329,15 @@ rules:
   - get
   - patch
 - apiGroups:
+  - admissionregistration.k8s.io
+  resourceNames:
+  - decant-temporary-claims
+  resources:
+  - validatingadmissionpolicies
+  - validatingadmissionpolicybindings
+  verbs:
+  - get
+- apiGroups:
   - rbac.authorization.k8s.io
   resourceNames:
   - cdi.kubevirt.io:clone-sourcer
@@ -719,7 +728,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        image: decant:0.17.0
+        image: decant:0.18.0
         livenessProbe:
           httpGet:
             path: /healthz
@@ -807,7 +816,7 @@ spec:
         command:
         - /usr/bin/decant
         - upload-proxy
-        image: decant:0.17.0
+        image: decant:0.18.0
         livenessProbe:
           httpGet:
             path: /healthz
@@ -934,6 +943,47 @@ spec:
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    app.kubernetes.io/name: decant
+  name: decant-temporary-claims
+  namespace: decant
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: |-
+      !(request.userInfo.username.matches('^system:serviceaccount:[^:]+:decant-controller$') &&
+
+        authorizer.group('').resource('persistentvolumes').check('patch').allowed())
+    name: not-the-controller
+  matchConstraints:
+    objectSelector:
+      matchExpressions:
+      - key: decant.dev/temporary
+        operator: Exists
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - persistentvolumeclaims
+      - persistentvolumeclaims/status
+  validations:
+  - expression: |-
+      oldObject != null && object.metadata.?labels[?'decant.dev/temporary'] == oldObject.metadata.?labels[?'decant.dev/temporary'] && object.spec.resources == oldObject.spec.resources && object.spec.?storageClassName == oldObject.spec.?storageClassName && object.metadata.?annotations[?'volume.beta.kubernetes.io/storage-class'] ==
+
+        oldObject.metadata.?annotations[?'volume.beta.kubernetes.io/storage-class'] &&
+      object.spec.?volumeAttributesClassName == oldObject.spec.?volumeAttributesClassName
+    message: only decant's controller creates a temporary PVC, or changes its size
+      or class; raise the DataVolume's size instead
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   labels:
@@ -942,6 +992,18 @@ metadata:
   namespace: decant
 spec:
   policyName: decant-proxy-ca
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/name: decant
+  name: decant-temporary-claims
+  namespace: decant
+spec:
+  policyName: decant-temporary-claims
   validationActions:
   - Deny
 ---
