@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { importsBelow } from "./runner/unit.ts";
+import { importsBelow } from "./runner/imports.ts";
 
 /** The runner ends a test after 15 minutes, so a longer time is split into rounds. */
 const MAX_SECONDS_PER_FILE = 600;

@@ -4,7 +4,6 @@
  *   npm test                                            the fast tier
  *   npm test -- --tier=fast --tier=integration          tiers, see runner/tiers.ts
  *   npm test -- test/formats --test-name-pattern=qcow2  folders or files of any tier; other options go to node
- *   npm test -- --unit                                  only unit tests, see runner/unit.ts; builds nothing
  *   npm test -- --coverage                              with a coverage table, and coverage/lcov.info
  *   npm test -- --test-reporter=spec                    lists every test, as a run of one file does
  *   npm test -- --no-build                              keeps dist/, which another run may be using
@@ -16,7 +15,7 @@ import os from "node:os";
 import path from "node:path";
 import { CLUSTER_RANGE } from "./cluster/addresses.ts";
 import { readState } from "./cluster/state.ts";
-import { batchTests } from "./runner/batches.ts";
+import { batchesOf, runBatches } from "./runner/batches.ts";
 import { installTools } from "./runner/install.ts";
 import { fixturesOf } from "./runner/prepare.ts";
 import { testFiles } from "./runner/test-files.ts";
@@ -49,14 +48,20 @@ async function main(args: readonly string[]): Promise<number> {
   }
   installTools(files);
   if (args.includes("--install-only")) return 0;
-  if (!args.includes("--unit")) await prepareFor(files, args);
+  await prepareFor(files, args);
   // node:test would filter out the later files of a batch before it has seen their tests.
   const isFiltered = args.some((arg) => /^--test-(?:name-pattern|only)/.test(arg));
   return await withTemporaryFolder(async (folder) => {
     // Through a file, so that it follows all other output.
-    const summary = path.join(folder, "summary");
-    const status = run(isFiltered ? files : batchTests(files, folder), args, summary);
-    if (fs.existsSync(summary)) process.stdout.write(fs.readFileSync(summary));
+    const report = path.join(folder, "summary");
+    let summary = "";
+    const runScripts = (scripts: readonly string[]) => {
+      const status = run(files, scripts, args, report);
+      if (fs.existsSync(report)) summary += fs.readFileSync(report, "utf8");
+      return status;
+    };
+    const status = isFiltered ? runScripts(files) : runBatches(batchesOf(files), folder, runScripts);
+    process.stdout.write(summary);
     return status;
   });
 }
@@ -69,7 +74,7 @@ async function prepareFor(files: readonly string[], args: readonly string[]): Pr
   await Promise.all([...fixtures.values()].map(async (prepare) => await prepare()));
 }
 
-function run(files: readonly string[], args: readonly string[], summary: string): number {
+function run(files: readonly string[], scripts: readonly string[], args: readonly string[], summary: string): number {
   // Only a running cluster routes its range locally.
   const usesCluster =
     files.map(tierOf).some((tier) => tier === "cluster" || tier === "virtctl") && readState()?.running !== undefined;
@@ -77,9 +82,10 @@ function run(files: readonly string[], args: readonly string[], summary: string)
   // The cache saves stripping types in each test process, but makes coverage imprecise.
   const withCoverage = args.includes("--coverage");
   const cache = withCoverage ? {} : { NODE_COMPILE_CACHE: path.resolve("node_modules/.cache/decant") };
-  const command = [...(withCoverage ? COVERAGE : []), ...nodeOptions(args, files, summary), ...files];
+  const threads = { DECANT_TEST_BUNDLED_THREADS: withCoverage ? "0" : "1" };
+  const command = [...(withCoverage ? COVERAGE : []), ...nodeOptions(args, files, summary), ...scripts];
   const { status, signal, error } = withNetworkGuard(subnets, (env) =>
-    spawnSync(process.execPath, command, { stdio: "inherit", env: { ...env, ...cache } }),
+    spawnSync(process.execPath, command, { stdio: "inherit", env: { ...env, ...cache, ...threads } }),
   );
   if (error !== undefined) throw error;
   if (signal !== null) console.error(`node --test was ended by ${signal}`);
@@ -99,5 +105,5 @@ function nodeOptions(args: readonly string[], files: readonly string[], summary:
     report(files.length === 1 ? "spec" : "./test/runner/progress-reporter.ts", "stdout");
     report("./test/runner/summary-reporter.ts", summary);
   }
-  return [...options, ...args.filter((arg) => /^-(?!-tier=|-unit$|-coverage$|-no-build$)/.test(arg))];
+  return [...options, ...args.filter((arg) => /^-(?!-tier=|-coverage$|-no-build$)/.test(arg))];
 }

@@ -17,11 +17,8 @@ concurrency:
   group: checks-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
-env:
-  DECANT_TEST_NO_SKIPS: "1"
-
 jobs:
-  unit:
+  fast:
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
@@ -32,13 +29,13 @@ jobs:
         with:
           persist-credentials: false
       - run: npm ci
-      - run: npm run test:unit
+      - run: npm test
 
   part:
     strategy:
       fail-fast: false
       matrix:
-        part: [static, data, cluster, package, sweep]
+        part: [static, data, cluster, package]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # The tests need root on Debian, loop devices and cgroups, and a /tmp that is not on overlayfs.

@@ -7,18 +7,12 @@ import { describe, it } from "node:test";
 import { TIERS } from "../runner/tiers.ts";
 import { withReleaseTree } from "./release-tree.ts";
 
-const PARTS = ["static", "data", "cluster", "package", "sweep"];
+const PARTS = ["static", "data", "cluster", "package"];
 
-async function ci(args: readonly string[], npm = "", requireNodes = "", seconds = 0): Promise<string> {
+async function ci(args: readonly string[], npm = "", requireNodes = ""): Promise<string> {
   return await withReleaseTree(async ({ at, run }) => {
     fs.writeFileSync(at("bin/npm"), `#!/bin/sh\n${npm}\n`, { mode: 0o755 });
-    return await run(
-      "DECANT_TEST_STOCK_TIMERS=",
-      `REQUIRE_NODES=${requireNodes}`,
-      `SECONDS=${seconds}`,
-      ".ci/run",
-      ...args,
-    );
+    return await run("DECANT_TEST_STOCK_TIMERS=", `REQUIRE_NODES=${requireNodes}`, ".ci/run", ...args);
   });
 }
 
@@ -44,26 +38,23 @@ describe(".ci/run", () => {
 
   for (const [part, step] of [
     ["static", "lint"],
-    ["data", "exhaustive --no-build"],
+    ["data", "fast --no-build"],
+    ["data", "integration --no-build"],
+    ["cluster", "cluster:down"],
     ["cluster", "test:cluster"],
     ["package", "package"],
-    ["sweep", "tier=sweep"],
   ]) {
-    it(`fails if a step of ${part} fails`, async () => {
+    it(`fails if the step "${step}" of ${part} fails`, async () => {
       for (const args of [[part], []])
         await assert.rejects(ci(args, `case "$*" in *"${step}"*) exit 1; esac`), { code: 1 });
     });
   }
 
-  it("leaves the sweeps out of a whole run that is late, and says so", async () => {
-    const late = (...parts) => ci(parts, "", "", 3000);
-    assert.match(await late(), /the sweeps did not run/);
-    assert.doesNotMatch(await late(), /tier=sweep: exit/);
-    assert.match(await late("sweep"), /tier=sweep: exit 0/);
-  });
-
-  it("lists the ten slowest files", async () => {
-    const output = await ci(["data"], 'for n in $(seq 12); do echo "✔ $n/12 test/$n.test.ts ($n.5 s)"; done');
+  it("lists the ten files that took the most CPU time", async () => {
+    const output = await ci(
+      ["data"],
+      'for n in $(seq 12); do echo "✔ test/$n.test.ts ($((20 - n)).5 s, CPU $n.50 s)"; done',
+    );
     assert.deepEqual(output.match(/\d+(?= s {2}test)/g).map(Number), [12, 11, 10, 9, 8, 7, 6, 5, 4, 3]);
   });
 

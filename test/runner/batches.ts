@@ -4,39 +4,48 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { tierOf } from "./tiers.ts";
-import { importsBelow } from "./unit.ts";
-
-const LAYERS = /^test\/(?:bench|cmd|controller|formats|importer)\//;
+import { importsBelow } from "./imports.ts";
 
 /** Such a test measures or changes its whole process. */
 const PROCESS_WIDE =
   /memoryUsage|process\.env\S* = |getActiveResources|\/proc\/self|process\.(?:on|chdir|kill|umask|sete?uid)\b/;
 
 /** Keeps the last batches short, so that no core idles. */
-const MAX_FILES = 24;
+const MAX_FILES = { fast: 64, integration: 8 };
 
-/** Writes the fast tier's batches into `folder`. @returns them, and the files of other tiers */
-export function batchTests(files: readonly string[], folder: string): string[] {
-  const fast = files.filter((file) => tierOf(file) === "fast");
-  const shared = fast.filter(canShareProcess);
-  const batches: string[] = [];
-  for (const [layer, members] of Map.groupBy(shared, (file) => file.split("/")[1])) {
-    for (let number = 1; members.length > 0; number++)
-      batches.push(writeBatch(folder, `${layer}-${number}`, members.splice(0, MAX_FILES)));
-  }
-  const alone = fast.filter((file) => !shared.includes(file)).map((file) => writeBatch(folder, file, [file]));
-  return [...batches, ...alone, ...files.filter((file) => !fast.includes(file))];
+/**
+ * Runs each file once. The files that follow a failure or a crash in their batch get another round.
+ * @param run starts the batches' scripts, and returns the exit status
+ */
+export function runBatches(batches: readonly string[][], folder: string, run: (scripts: string[]) => number): number {
+  const journal = path.join(folder, "journal");
+  writeFileSync(journal, "");
+  const status = run(batches.map((batch) => writeScript(folder, batch, journal)));
+  const started = new Set(readFileSync(journal, "utf8").split("\n"));
+  const rest = batches.map((batch) => batch.filter((file) => !started.has(file))).filter(({ length }) => length > 0);
+  if (rest.length === 0) return status;
+  if (rest.flat().length < batches.flat().length) runBatches(rest, folder, run);
+  return status || 1;
 }
 
-export function writeBatch(folder: string, name: string, files: readonly string[]): string {
-  const batch = path.join(folder, `${encodeURIComponent(name)}.mjs`);
-  const runner = JSON.stringify(import.meta.resolve("./run-batch.ts"));
-  writeFileSync(batch, `import { runBatch } from ${runner};\nawait runBatch(${JSON.stringify(files)});\n`);
-  return batch;
+export function batchesOf(files: readonly string[]): string[][] {
+  const shared = files.filter(canShareProcess);
+  const batches = files.filter((file) => !shared.includes(file)).map((file) => [file]);
+  for (const members of Map.groupBy(shared, (file) => `${tierOf(file)} ${file.split("/")[1]}`).values())
+    while (members.length > 0) batches.push(members.splice(0, MAX_FILES[tierOf(members[0])]));
+  return batches;
+}
+
+function writeScript(folder: string, files: readonly string[], journal: string): string {
+  const script = path.join(folder, `${encodeURIComponent(files[0])}.mjs`);
+  const [runner, ...args] = [import.meta.resolve("./run-batch.ts"), files, journal].map((one) => JSON.stringify(one));
+  writeFileSync(script, `import { runBatch } from ${runner};\nawait runBatch(${args.join(", ")});\n`);
+  return script;
 }
 
 function canShareProcess(file: string): boolean {
-  if (!LAYERS.test(file)) return false;
+  // Each fuzzer runs for that long, so they must run side by side.
+  if (!(tierOf(file) in MAX_FILES) || Number(process.env["FUZZ_SECONDS"]) > 0) return false;
   const helpers = importsBelow(file)
     .map(([, name]) => name)
     .filter((name) => name.startsWith("test/"));

@@ -33,7 +33,7 @@ function install(script, variables = {}) {
 }
 
 describe("toolsOf", () => {
-  it("is empty for the unit tests", () => assert.deepEqual(toolsOf(testFiles(["--unit"])), []));
+  it("is empty for tests that run no program", () => assert.deepEqual(toolsOf(testFiles(["test/controller/api"])), []));
 
   it("leaves out the other tiers' large packages for the fast tier", () => {
     assert.doesNotMatch(toolsOf(testFiles([])).join(), /buildah|chromium|containerd|etcd|qemu-system|squid/);

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { isExecutable } from "../../importer/system/executable-file.ts";
 import { findOnPath, isMissing, namesIn, packagesOf } from "../support/packages.ts";
-import { importsBelow } from "./unit.ts";
+import { importsBelow } from "./imports.ts";
 
 /** Debian keeps mkfs, losetup and others here, where a user's PATH does not look. */
 const SYSTEM_FOLDERS = ["/usr/local/sbin", "/usr/sbin", "/sbin"];

@@ -1,5 +1,5 @@
 /**
- * A node:test reporter for long runs: a line for each file, with its failures. They are repeated at the end.
+ * A node:test reporter for long runs: each file's line from run-batch.ts, and the failures, which are repeated at the end.
  */
 import path from "node:path";
 import type { TestEvent } from "node:test/reporters";
@@ -8,22 +8,13 @@ import { inspect } from "node:util";
 /** summary-reporter.ts prints the totals. */
 const TOTAL = /^\w+ [\d.]+$/;
 
-/** A file of a batch gets its own line if it takes this long. */
-const SLOW_MS = 10_000;
+const FILE_LINE = /^[✔✖] \S+ \(.*, CPU .*\)$/;
 
 // oxlint-disable-next-line import/no-default-export -- how node:test loads a reporter
 export default async function* progressReporter(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   let failures = "";
-  let [files, done] = [0, 0];
   for await (const { type, data } of events) {
-    if (type === "test:enqueue" && isFile(data)) files += 1;
-    if (type === "test:complete" && isFile(data)) {
-      const { passed, duration_ms: ms } = data.details;
-      const name = path.isAbsolute(data.name) ? decodeURIComponent(path.basename(data.name, ".mjs")) : data.name;
-      yield `${passed ? "✔" : "✖"} ${++done}/${files} ${name} (${(ms / 1000).toFixed(1)} s)\n`;
-    } else if (type === "test:complete" && data.name.endsWith(".test.ts") && data.details.duration_ms >= SLOW_MS) {
-      yield `ℹ slow: ${data.name} (${(data.details.duration_ms / 1000).toFixed(1)} s)\n`;
-    }
+    if (type === "test:complete" && FILE_LINE.test(data.name)) yield `${data.name}\n`;
     // "test:fail" waits for all earlier files, so an interrupted run would not show the cause.
     if (type === "test:complete") yield failureOf(data);
     if (type === "test:fail") failures += failureOf(data);
@@ -37,8 +28,4 @@ export default async function* progressReporter(events: AsyncIterable<TestEvent>
 function failureOf({ name, file = ".", line, details: { error } }): string {
   if (error === undefined || error.failureType === "subtestsFailed") return "";
   return `\n✖ ${name} (${path.relative(".", file)}:${line})\n${inspect(error.cause ?? error)}\n`;
-}
-
-function isFile({ name, file }: { readonly name: string; readonly file?: string }): boolean {
-  return path.resolve(name) === file;
 }

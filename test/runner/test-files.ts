@@ -4,15 +4,9 @@
 import { globSync } from "node:fs";
 import path from "node:path";
 import { tierOf } from "./tiers.ts";
-import { isUnitTest } from "./unit.ts";
-
-export function testFiles(args: readonly string[]): string[] {
-  const files = namedFiles(args);
-  return args.includes("--unit") ? files.filter((file) => tierOf(file) === "fast" && isUnitTest(file)) : files;
-}
 
 /** The files in the named folders and files, else those of the `--tier=` options, else the fast tier. */
-function namedFiles(args: readonly string[]): string[] {
+export function testFiles(args: readonly string[]): string[] {
   const all = globSync("test/**/*.test.ts").sort();
   const places = args.filter((arg) => !arg.startsWith("-")).map((place) => path.relative(".", place));
   if (places.length > 0) return all.filter((file) => places.some((place) => `${file}/`.startsWith(`${place}/`)));

@@ -3,7 +3,7 @@
  */
 import path from "node:path";
 
-export const TIERS = ["fast", "integration", "exhaustive", "sweep", "package", "cluster", "slow", "virtctl"] as const;
+export const TIERS = ["fast", "integration", "package", "cluster", "slow", "virtctl"] as const;
 
 export type Tier = (typeof TIERS)[number];
 
@@ -21,7 +21,7 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   // Every output format, warning and piece of advice.
   [
     "test/e2e/{output-formats,table-formats,qcow2-output,disk-warnings,advice,advised-options,real-images}.test.ts",
-    "sweep",
+    "integration",
   ],
   ["test/e2e/**", "integration"],
   // They need a Go program, a registry or a browser.
@@ -31,14 +31,14 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   // A sample of the collections of cases.
   ["test/{inputs/user-input,regressions/vmdk-cases,oracle/tar-stream,hostile/aliasing}.test.ts", "fast"],
   // Slow, but indifferent to other load, so CI runs them while the cluster tests wait.
-  ["test/worker/**", "exhaustive"],
-  ["test/controller/{isolation,simulation,upload-simulation,crashes,reconcile/storage-classes}.test.ts", "exhaustive"],
-  ["test/controller/plan/data-volume/{crash,clone/crash,hostile-annotations}.test.ts", "exhaustive"],
-  ["test/{bench/corpus,cmd/bench/peers}.test.ts", "exhaustive"],
+  ["test/worker/**", "integration"],
+  ["test/controller/{isolation,simulation,upload-simulation,crashes,reconcile/storage-classes}.test.ts", "integration"],
+  ["test/controller/plan/data-volume/{crash,clone/crash,hostile-annotations}.test.ts", "integration"],
+  ["test/{bench/corpus,cmd/bench/peers}.test.ts", "integration"],
   // Large collections of inputs.
-  ["test/{inputs,regressions,oracle,hostile}/**", "sweep"],
-  ["test/formats/codecs/{skipped-zeros,xz/zero-blocks}.test.ts", "sweep"],
-  ["test/importer/download/random-server.test.ts", "sweep"],
+  ["test/{inputs,regressions,oracle,hostile}/**", "integration"],
+  ["test/formats/codecs/{skipped-zeros,xz/zero-blocks}.test.ts", "integration"],
+  ["test/importer/download/random-server.test.ts", "integration"],
 ];
 
 export function tierOf(file: string): Tier {

@@ -42,7 +42,7 @@ export interface EngineResult {
 const MAX_LOADED_BYTES = 64 * 1024 * 1024;
 
 export async function runEngine(bytes: Uint8Array, access: AccessKind, options: EngineOptions): Promise<EngineResult> {
-  // The sweeps run thousands of small images, and a thread's start would take five times as long as each run.
+  // Tests run thousands of small images, and a thread's start would take five times as long as each run.
   using _ = inlineLimit(Infinity);
   const source = access === "stream" ? streamSource(bytes, options) : fileSource(bytes, options.folder);
   return await runEngineOnSource(source, options);
