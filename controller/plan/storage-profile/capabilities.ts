@@ -151,7 +151,9 @@ export function isKnownProvisioner(provisioner: string): boolean {
 }
 
 function rowsOf(provisioner: string): Row[] {
-  return TABLE.filter(([provisioners]) => [provisioners].flat().includes(provisioner));
+  return TABLE.filter(([provisioners]) =>
+    typeof provisioners === "string" ? provisioners === provisioner : provisioners.includes(provisioner),
+  );
 }
 
 /**

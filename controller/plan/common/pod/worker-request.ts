@@ -97,12 +97,13 @@ export function requestFrom(annotations: StringMap): WorkerRequest {
 
 /** Spells CDI's selector as decant would, so that both name the same disk. CDI takes an empty object for none. */
 function normalSelector(text: string): string | undefined {
+  if (text === "") return undefined;
   try {
     const normal = JSON.stringify(JSON.parse(text) ?? {});
     return normal === "{}" ? undefined : normal;
   } catch {
     // The worker refuses it.
-    return text || undefined;
+    return text;
   }
 }
 
