@@ -6,6 +6,9 @@ import path from "node:path";
 import { tierOf } from "./tiers.ts";
 import { importsBelow } from "./imports.ts";
 
+/** The files of a layer load the same modules. */
+const LAYER = /^test\/(?:controller|formats|importer)\//;
+
 /** Such a test measures or changes its whole process. */
 const PROCESS_WIDE =
   /memoryUsage|process\.env\S* = |getActiveResources|\/proc\/self|process\.(?:on|chdir|kill|umask|sete?uid)\b/;
@@ -31,7 +34,7 @@ export function runBatches(batches: readonly string[][], folder: string, run: (s
 export function batchesOf(files: readonly string[]): string[][] {
   const shared = files.filter(canShareProcess);
   const batches = files.filter((file) => !shared.includes(file)).map((file) => [file]);
-  for (const members of Map.groupBy(shared, (file) => `${tierOf(file)} ${file.split("/")[1]}`).values())
+  for (const members of Map.groupBy(shared, (file) => `${tierOf(file)} ${LAYER.exec(file)}`).values())
     while (members.length > 0) batches.push(members.splice(0, MAX_FILES[tierOf(members[0])]));
   return batches;
 }

@@ -8,7 +8,8 @@ import { fetchRealImages } from "../support/builders/debian-packages.ts";
 import { requireImageBase } from "../support/process/decant-image.ts";
 import { decantTarball } from "../support/process/decant-tarball.ts";
 import { requireDissect } from "../support/process/python-readers.ts";
-import { goProgram, goProgramsNamedIn, goToolchain } from "../support/servers/go-programs.ts";
+import { goProgram, goProgramsNamedIn } from "../support/servers/go-programs.ts";
+import { buildImageServer } from "../support/servers/image-server.ts";
 import { requireImageio } from "../support/servers/ovirt-imageio.ts";
 import { hostTools } from "../package/host-tools.ts";
 
@@ -19,7 +20,7 @@ export function fixturesOf(file: string): [name: string, prepare: () => unknown]
     name,
     () => goProgram(name),
   ]);
-  if (source.includes("buildImageServer(")) fixtures.push(["Go", goToolchain]);
+  if (source.includes("buildImageServer(")) fixtures.push(["image-server", buildImageServer]);
   if (source.includes("fetchRealImages(")) fixtures.push(["sample images from Debian", fetchRealImages]);
   if (source.includes("requireDissect(")) fixtures.push(["dissect.hypervisor", requireDissect]);
   if (source.includes("requireImageio(")) fixtures.push(["ovirt-imageio", requireImageio]);

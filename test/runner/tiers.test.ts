@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { it } from "node:test";
+import { importsBelow } from "./imports.ts";
+import { testFiles } from "./test-files.ts";
+import { COSTLY } from "./tiers.ts";
+
+it("every file that is listed as costly exists", () => {
+  assert.deepEqual(
+    [...COSTLY].filter((file) => !existsSync(file)),
+    [],
+  );
+});
+
+it("no test that runs beside the cluster needs the browser", () => {
+  const needsBrowser = (file) => importsBelow(file).some(([, name]) => name === "test/support/process/browser.ts");
+  assert.deepEqual(testFiles(["--tier=integration"]).filter(needsBrowser), []);
+});
