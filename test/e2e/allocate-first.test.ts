@@ -11,6 +11,7 @@ import { traceDecant } from "../support/process/start-decant.ts";
 import { withFolder } from "../support/system/loop-device.ts";
 import { STORAGE_KINDS } from "../support/system/storage-kinds.ts";
 import { requireLoopDevices, requirePtrace, requireTools } from "../support/tools.ts";
+import { threadLog } from "../support/process/thread-log.ts";
 
 const { ext4, tmpfs } = STORAGE_KINDS;
 
@@ -27,13 +28,16 @@ for (const [start, end] of [
 DISK.fill(1, 0, MIB);
 
 /** Converts the disk, stored as qemu-img's `options` say. Returns the allocated ranges in MiB, and the outcome. */
-function withImage(options, use) {
+function withImage(options, use, env?) {
   return withFolder((cwd) => {
     fs.writeFileSync(`${cwd}/disk`, DISK);
     execSync(`qemu-img convert -O qcow2 ${options} disk in; touch -d yesterday in`, { cwd });
     return use(async (file, ...args) => {
       if (!args.includes("--force")) fs.rmSync(file, { force: true });
-      const { status, stderr, trace } = await traceDecant("fallocate", ["convert", "-q", ...args, "in", file], { cwd });
+      const { status, stderr, trace } = await traceDecant("fallocate", ["convert", "-q", ...args, "in", file], {
+        cwd,
+        env,
+      });
       const calls = trace.flatMap((line) => [...line.matchAll(/FALLOC_FL_KEEP_SIZE, (\d+), (\d+)/g)]);
       const ranges = calls.map(([, offset, length]) => [offset / MIB, length / MIB]);
       if (status !== 0)
@@ -77,13 +81,20 @@ describe(
         }),
       ));
 
-    it("is done with any number of decoding threads, since one thread writes", () =>
-      ext4.use(({ file }) =>
-        withImage("-c -o cluster_size=2M", async (run) => {
-          for (const threads of ["1", "2"])
-            assert.deepEqual((await run(file, "--no-flush", "--threads", threads)).ranges[0], [0, 2]);
-        }),
-      ));
+    it("is done with any number of decoding threads, since one thread writes", async (context) => {
+      const { env, started } = threadLog(context);
+      await ext4.use(({ file }) =>
+        withImage(
+          "-c -o cluster_size=2M",
+          async (run) => {
+            for (const threads of ["1", "2"])
+              assert.deepEqual((await run(file, "--no-flush", "--threads", threads)).ranges[0], [0, 2]);
+          },
+          env,
+        ),
+      );
+      assert.equal(started(), 1 + 2);
+    });
 
     it("is not done on another filesystem", () =>
       tmpfs.use(({ file }) =>

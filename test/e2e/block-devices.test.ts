@@ -4,14 +4,17 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from "node:fs";
+import { closeSync, createReadStream, openSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 import { alignUp } from "../../formats/helpers/bytes.ts";
-import { baseDisk, randomBytes } from "../support/builders/base-disk.ts";
-import { startDecant, traceDecant } from "../support/process/start-decant.ts";
+import { convert } from "../../importer/index.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { noise } from "../support/builders/noise.ts";
+import { traceDecant } from "../support/process/start-decant.ts";
 import { withFolder, withLoopDevice, withTmpfs } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requirePtrace, requireTools } from "../support/tools.ts";
+import { countThreads, writeThreaded } from "../support/system/inline-writes.ts";
 
 const MIB = 1024 * 1024;
 const DEVICE_SIZE = 8 * MIB;
@@ -36,23 +39,23 @@ interface Setup {
   readonly sectorSize: 512 | 4096;
   readonly threads: number;
   readonly direct: boolean;
-  readonly source: "path" | "standard input";
+  readonly source: "a path" | "a stream";
 }
 
 /** Covers every pair of values of any two columns. */
 const setups: readonly Setup[] = [
-  { sectorSize: 512, threads: 1, direct: false, source: "path" },
-  { sectorSize: 512, threads: 3, direct: true, source: "standard input" },
-  { sectorSize: 4096, threads: 1, direct: true, source: "standard input" },
-  { sectorSize: 4096, threads: 3, direct: true, source: "path" },
-  { sectorSize: 4096, threads: 3, direct: false, source: "standard input" },
+  { sectorSize: 512, threads: 1, direct: false, source: "a path" },
+  { sectorSize: 512, threads: 3, direct: true, source: "a stream" },
+  { sectorSize: 4096, threads: 1, direct: true, source: "a stream" },
+  { sectorSize: 4096, threads: 3, direct: true, source: "a path" },
+  { sectorSize: 4096, threads: 3, direct: false, source: "a stream" },
 ];
 
 describe(
   "decant convert onto a block device",
   { skip: requireLoopDevices() || requirePtrace() || requireTools("qemu-img") },
   () => {
-    const garbage = randomLike(DEVICE_SIZE);
+    const garbage = noise(0, DEVICE_SIZE);
     const images = new Map<string, Buffer>();
 
     before(async () => {
@@ -78,12 +81,19 @@ describe(
     for (const [index, setup] of setups.entries()) {
       const { sectorSize, threads, direct, source } = setup;
       const title = `writes the disk and nothing after it: ${sectorSize}-byte sectors, ${threads} thread(s), ${direct ? "direct" : "buffered"}, from ${source}`;
-      it(title, async () => {
+      it(title, async (context) => {
+        // The images are too small for threads otherwise.
+        const started = threads > 1 ? writeThreaded(context) : countThreads(context);
         await withDevice(sectorSize, async (device, backing) => {
           // Every other format, so that each still meets both sector sizes and both kinds of source.
           for (const [name] of formats.filter((_, at) => (at + index) % 2 === 0)) {
             fill(device, garbage);
-            await convertOnto(images.get(name) ?? assert.fail(name), device, setup, path.dirname(backing));
+            const [image, earlier] = [path.join(path.dirname(backing), "image"), started()];
+            writeFileSync(image, images.get(name) ?? assert.fail(name));
+            await convert(source === "a path" ? image : createReadStream(image), device, { threads, direct });
+            // Only compressed data gets further threads.
+            const expected = threads === 1 ? 0 : /zlib|stream-optimized/.test(name) ? threads : 1;
+            assert.equal(started() - earlier, expected, name);
             assertDevice(readFileSync(backing), garbage, sectorSize, name);
           }
         });
@@ -102,7 +112,7 @@ describe(
             fill(device, garbage);
             const image = path.join(path.dirname(backing), "image");
             writeFileSync(image, images.get(name) ?? assert.fail(name));
-            const args = ["convert", "--threads", "3", ...(direct ? ["--direct"] : []), image, device];
+            const args = ["convert", ...(direct ? ["--direct"] : []), image, device];
             const result = await traceDecant("write,pwrite64,pwritev,pwritev2,fallocate,ioctl", args);
             assert.equal(result.status, 0, result.stderr);
             const calls = changesOf(result.trace, device);
@@ -135,27 +145,10 @@ function sectorwiseDisk(): Buffer {
   return disk;
 }
 
-function randomLike(length: number): Buffer {
-  const next = randomBytes(99);
-  return Buffer.from(Uint8Array.from({ length }, () => next()));
-}
-
 function fill(device: string, bytes: Uint8Array): void {
   const fd = openSync(device, "r+");
   writeSync(fd, bytes, 0, bytes.length, 0);
   closeSync(fd);
-}
-
-async function convertOnto(image: Buffer, device: string, setup: Setup, folder: string): Promise<void> {
-  const file = path.join(folder, "image");
-  writeFileSync(file, image);
-  const args = ["convert", "--threads", String(setup.threads), ...(setup.direct ? ["--direct"] : [])];
-  const started = startDecant([...args, setup.source === "path" ? file : "-", device], {
-    stdin: setup.source === "path" ? "ignore" : "pipe",
-  });
-  started.child.stdin?.end(image);
-  const { status, stderr } = await started.ended;
-  assert.equal(status, 0, stderr);
 }
 
 function assertDevice(actual: Buffer, garbage: Buffer, sectorSize: number, name: string): void {

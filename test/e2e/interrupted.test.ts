@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -16,6 +16,7 @@ import { ROOT } from "../support/process/run-decant.ts";
 import { startDecant, until, type StartedDecant } from "../support/process/start-decant.ts";
 import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { threadLog } from "../support/process/thread-log.ts";
 
 const MIB = 1024 * 1024;
 const PARTIAL = ".disk.raw.decant-partial";
@@ -91,16 +92,22 @@ describe("a signal to decant convert", { skip: requireTools("qemu-img") }, () =>
   }
 
   for (const threads of ["1", "2"]) {
-    it(`SIGINT at any time leaves the whole disk or none, with ${threads} thread(s)`, async () => {
+    it(`SIGINT at any time leaves the whole disk or none, with ${threads} thread(s)`, async (context) => {
       await withFolder(async (folder) => {
         const source = path.join(folder, "image.qcow2");
         writeFileSync(source, imageOf(disk, "qcow2", ["-c"]));
+        // A smaller file gets only one thread.
+        truncateSync(source, 9 * MIB);
+        let most = 0;
         const whole = createHash("sha256").update(disk).digest("hex");
         for (const ms of [0, 20, 60, 150, 400, 1000]) {
           const args = ["convert", "--threads", threads, "--digest", "--verify", source, "disk.raw"];
-          const decant = startDecant([...args, "--force"], { cwd: folder });
+          const { env, started } = threadLog(context);
+          const decant = startDecant([...args, "--force"], { cwd: folder, env });
           const before = readdirSync(folder).includes("disk.raw");
           await until(() => readdirSync(folder).includes(PARTIAL) || decant.child.exitCode !== null);
+          // The last signal meets all threads, however slowly they start.
+          if (ms === 1000) await until(() => started() === Number(threads) || decant.child.exitCode !== null);
           await sleep(ms);
           decant.child.kill("SIGINT");
           const { status, signal, stdout, stderr } = await decant.ended;
@@ -110,7 +117,9 @@ describe("a signal to decant convert", { skip: requireTools("qemu-img") }, () =>
           assert.equal(stdout.startsWith(whole), status === 0, `after ${ms} ms`);
           if (status === 130) assert.equal(readdirSync(folder).includes("disk.raw"), before, `after ${ms} ms`);
           else assert.ok(readFileSync(path.join(folder, "disk.raw")).equals(disk), `after ${ms} ms`);
+          most = Math.max(most, started());
         }
+        assert.equal(most, Number(threads));
       });
     });
   }

@@ -23,7 +23,7 @@ import { buildVhdx, PAYLOAD, writeLog } from "../support/builders/vhdx.ts";
 import { assertHolds, inFolder, put, qemuIoAs, requireOutputReaders } from "../support/output-readers.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import { writeInline } from "../support/system/inline-writes.ts";
+import { countThreads, writeThreaded, writeInline } from "../support/system/inline-writes.ts";
 
 const skip = requireOutputReaders();
 const DISK = baseDisk(5 * MIB + 3 * SECTOR);
@@ -134,13 +134,16 @@ for (const { format, title, options } of OUTPUTS.filter(({ format }) => !isBareD
         assertHolds(at(`vm/disk1.${format.suffix}`), format, put(at("raw"), DISK), rounded(DISK.length));
       }));
 
-    it("is the same file whatever the threads, from a used image and from its stream", () =>
+    it("is the same file whatever the threads, from a used image and from its stream", (context) =>
       inFolder(async (at, folder) => {
+        const started = writeThreaded(context);
         const { image, disk } = usedImage(folder, "compressed qcow2", dice(3));
         for (const source of [image, put(at("gz"), gzipSync(fs.readFileSync(image), { level: 1 }))]) {
           const files = new Set();
           for (const threads of [1, 2, 4]) {
+            const earlier = started();
             await convert(source, at("out"), { ...options, threads, force: true });
+            assert.ok(started() - earlier >= threads, `${started() - earlier} of ${threads} threads ran`);
             files.add(hash("sha256", fs.readFileSync(at("out"))));
           }
           assertHolds(at("out"), format, at("raw"), rounded(disk.length));
@@ -195,28 +198,34 @@ for (const { format, title, options } of OUTPUTS.filter(({ format }) => !isBareD
   });
 }
 
-it("a qcow2 is the same file whatever the threads, also if an overlay writes zeros in small clusters", { skip }, () =>
-  inFolder(async (at) => {
-    const base = put(at("base"), Buffer.alloc(12 * MIB, 1));
-    qemuImg("create", "-f", "qcow2", "-o", "cluster_size=16k", "-F", "raw", "-b", base, at("top"));
-    // The gaps shift a job's cuts into the runs of zeros.
-    const clusters = Array.from({ length: 768 }, (_, cluster) => cluster).filter((cluster) => cluster % 28 !== 1);
-    qemuIo(
-      at("top"),
-      clusters.map((cluster) => `write -c -P ${cluster & 4} ${cluster * 16}k 16k`),
-    );
-    // A smaller file gets only one thread.
-    fs.truncateSync(at("top"), 9 * MIB);
-    for (const overlay of [at("top"), put(at("top.gz"), gzipSync(fs.readFileSync(at("top"))))]) {
-      const files = new Set();
-      for (const threads of [1, 2, 3, 4]) {
-        await convert(base, at("out"), { outputFormat: "qcow2", overlays: [overlay], threads, force: true });
-        files.add(hash("sha256", fs.readFileSync(at("out"))));
+it(
+  "a qcow2 is the same file whatever the threads, also if an overlay writes zeros in small clusters",
+  { skip },
+  (context) =>
+    inFolder(async (at) => {
+      const started = countThreads(context);
+      const base = put(at("base"), Buffer.alloc(12 * MIB, 1));
+      qemuImg("create", "-f", "qcow2", "-o", "cluster_size=16k", "-F", "raw", "-b", base, at("top"));
+      // The gaps shift a job's cuts into the runs of zeros.
+      const clusters = Array.from({ length: 768 }, (_, cluster) => cluster).filter((cluster) => cluster % 28 !== 1);
+      qemuIo(
+        at("top"),
+        clusters.map((cluster) => `write -c -P ${cluster & 4} ${cluster * 16}k 16k`),
+      );
+      // A smaller file gets only one thread.
+      fs.truncateSync(at("top"), 9 * MIB);
+      for (const overlay of [at("top"), put(at("top.gz"), gzipSync(fs.readFileSync(at("top"))))]) {
+        const files = new Set();
+        for (const threads of [1, 2, 3, 4]) {
+          const earlier = started();
+          await convert(base, at("out"), { outputFormat: "qcow2", overlays: [overlay], threads, force: true });
+          assert.ok(started() - earlier >= threads, `${started() - earlier} of ${threads} threads ran`);
+          files.add(hash("sha256", fs.readFileSync(at("out"))));
+        }
+        qemuImg("compare", at("top"), at("out"));
+        assert.equal(files.size, 1, overlay);
       }
-      qemuImg("compare", at("top"), at("out"));
-      assert.equal(files.size, 1, overlay);
-    }
-  }),
+    }),
 );
 
 describe("a VMDK's temporary disk", { skip }, () => {

@@ -28,6 +28,7 @@ import { withNginx } from "../support/servers/nginx.ts";
 import { withRawServer } from "../support/servers/raw-server.ts";
 import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { threadLog } from "../support/process/thread-log.ts";
 
 const MIB = 1024 * 1024;
 const CUTS = 20;
@@ -305,25 +306,27 @@ describe("a stalled server", () => {
     });
   });
 
-  for (const threads of ["1", "2"]) {
-    it(`during range requests: one SIGTERM ends the conversion, with ${threads} thread(s)`, async () => {
-      const fault = (number: number): Fault | undefined => ({
-        ...(number === 1 && { cutAfter: 3 * MIB }),
-        ...(number > 2 && { stallAfter: 1000 }),
-      });
-      await withFolder(async (folder) => {
-        await withServer({ bytes, etag: '"v1"', fault }, async (server) => {
-          const args = ["convert", "--threads", threads, `${server.origin}/disk`, "disk.raw"];
-          const decant = startDecant(args, { cwd: folder, env: STRICT });
-          await until(() => server.requests.length >= 3);
-          decant.child.kill("SIGTERM");
-          const { status, stderr } = await decant.ended;
-          assert.deepEqual([status, stderr], [130, "decant: interrupted [INTERRUPTED]\n"]);
-          assert.deepEqual(fs.readdirSync(folder), []);
+  it("during range requests: one SIGTERM ends the conversion and its thread", async (context) => {
+    const { env, started } = threadLog(context);
+    const fault = (number: number): Fault | undefined => ({
+      ...(number === 1 && { cutAfter: 3 * MIB }),
+      ...(number > 2 && { stallAfter: 1000 }),
+    });
+    await withFolder(async (folder) => {
+      await withServer({ bytes, etag: '"v1"', fault }, async (server) => {
+        const args = ["convert", `${server.origin}/disk`, "disk.raw"];
+        const decant = startDecant(args, {
+          cwd: folder,
+          env: { ...env, NODE_OPTIONS: `${env.NODE_OPTIONS} --unhandled-rejections=strict` },
         });
+        await until(() => server.requests.length >= 3 && started() > 0);
+        decant.child.kill("SIGTERM");
+        const { status, stderr } = await decant.ended;
+        assert.deepEqual([status, stderr], [130, "decant: interrupted [INTERRUPTED]\n"]);
+        assert.deepEqual(fs.readdirSync(folder), []);
       });
     });
-  }
+  });
 
   it("is abandoned after --stall-timeout, and the download resumes on a new connection", async () => {
     const fault = (number: number): Fault | undefined => (number === 1 ? { stallAfter: 3 * MIB } : undefined);

@@ -15,6 +15,7 @@ import { OUTPUTS } from "../support/builders/outputs.ts";
 import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
 import { assertHolds, assertValid, inFolder, put, qemuIoAs, requireOutputReaders } from "../support/output-readers.ts";
 import { ROOT } from "../support/process/run-decant.ts";
+import { countThreads, writeThreaded } from "../support/system/inline-writes.ts";
 
 const skip = requireOutputReaders();
 
@@ -42,11 +43,10 @@ for (const { format, title, options } of [...TABLES, ...VARIANTS]) {
   const { blockSize } = format.layout.open(chooseOutput(options).options);
 
   describe(`a ${title}`, { skip }, () => {
-    it("is the same file whatever the threads, and QEMU can add blocks to it", () =>
+    it("is the same file whatever the threads, and QEMU can add blocks to it", (context) =>
       inFolder(async (at) => {
+        const started = writeThreaded(context);
         qemuImg("convert", "-c", "-O", "qcow2", "-o", "compression_type=zstd", put(at("raw"), DISK), at("image"));
-        // A smaller file gets only one thread.
-        fs.truncateSync(at("image"), 9 * MIB);
         const files = new Set();
         // Only compressed data may wait in a temporary file.
         const scratch = options.compression === undefined ? at("missing") : undefined;
@@ -59,6 +59,7 @@ for (const { format, title, options } of [...TABLES, ...VARIANTS]) {
             force: true,
             verify: true,
           });
+          assert.ok(started() >= threads, `${started()} of ${threads} threads ran`);
           files.add(hash("sha256", fs.readFileSync(at("out"))));
         }
         assert.equal(files.size, 1);
@@ -127,18 +128,20 @@ describe("threads that take turns", { skip }, () => {
   const VDI = { outputFormat: "vdi", force: true };
   /** The first thread runs all jobs until the others have started, and the limit makes the import outlast that. */
   const THREADS = { threads: 4, limitWriteRate: 16 * MIB };
-  const withImage = (use) =>
+  const withImage = (context, use) =>
     inFolder(async (at, folder) => {
       await convert(put(at("raw"), Buffer.alloc(72 * MIB, DISK)), at("image"), {
         outputFormat: "qcow2",
         compression: "zlib",
         compressionLevel: 1,
       });
+      const started = countThreads(context);
       await use(at, put(at("image"), fs.readFileSync(at("image"))), folder);
+      assert.ok(started() >= THREADS.threads, `${started()} threads ran`);
     });
 
-  it("write the same file as one thread", () =>
-    withImage(async (at, image) => {
+  it("write the same file as one thread", (context) =>
+    withImage(context, async (at, image) => {
       const files = new Set();
       for (const options of [{ threads: 1 }, THREADS]) {
         await convert(image, at("out"), { ...VDI, ...options });
@@ -147,8 +150,8 @@ describe("threads that take turns", { skip }, () => {
       assert.equal(files.size, 1);
     }));
 
-  it("all end after a damaged cluster", () =>
-    withImage(async (at, image, folder) => {
+  it("all end after a damaged cluster", (context) =>
+    withImage(context, async (at, image, folder) => {
       const bytes = fs.readFileSync(image);
       put(image, bytes.fill(0xff, bytes.length - 5 * MIB, bytes.length - 5 * MIB + 100 * KIB));
       await assert.rejects(convert(image, at("out"), { ...VDI, ...THREADS }), { code: "FORMAT_CORRUPT" });

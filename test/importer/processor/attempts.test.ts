@@ -26,6 +26,7 @@ import {
 } from "../../support/servers/misbehaving-server.ts";
 import { withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices } from "../../support/tools.ts";
+import { countThreads } from "../../support/system/inline-writes.ts";
 
 const MIB = 1024 * 1024;
 
@@ -137,32 +138,32 @@ describe("ImportAttempts", () => {
     assert.equal(attempts.progress.phase, "Complete");
   });
 
-  for (const threads of [1, 2]) {
-    for (const [what, fault] of [
-      ["416", { status: 416 }],
-      ["the whole file", { ignoresRange: true }],
-      ["the wrong range", { headers: { "content-range": `bytes 0-1/${DISK.length}` } }],
-      ["a changed ETag", { headers: { etag: '"two"' }, ignoresIfRange: true }],
-    ] as const) {
-      it(`restarts as a single stream if a range request gets ${what} (threads: ${threads})`, async () => {
-        const { report, disk, server } = await importToFile({ ...failOnResume(fault), options: { threads } });
-        assert.ok(disk.equals(DISK));
-        assert.equal(fullGets(server), 2);
-        const [message, ...more] = restarts(report);
-        assert.match(message ?? "", /^restarted from the beginning: /);
-        assert.deepEqual(more, []);
-        assert.equal(report.bytesRead, DISK.length, "of the last attempt");
-        assert.deepEqual(
-          report.phases.map(({ phase, outcome }) => [phase, outcome]),
-          [
-            ["Info", "stream"],
-            ["Transfer", "on-target"],
-            ["Resize", "resized"],
-            ["Complete", undefined],
-          ],
-        );
-      });
-    }
+  for (const [what, fault] of [
+    ["416", { status: 416 }],
+    ["the whole file", { ignoresRange: true }],
+    ["the wrong range", { headers: { "content-range": `bytes 0-1/${DISK.length}` } }],
+    ["a changed ETag", { headers: { etag: '"two"' }, ignoresIfRange: true }],
+  ] as const) {
+    it(`restarts as a single stream if a range request gets ${what}`, async (context) => {
+      const started = countThreads(context);
+      const { report, disk, server } = await importToFile(failOnResume(fault));
+      assert.ok(started() > 0);
+      assert.ok(disk.equals(DISK));
+      assert.equal(fullGets(server), 2);
+      const [message, ...more] = restarts(report);
+      assert.match(message ?? "", /^restarted from the beginning: /);
+      assert.deepEqual(more, []);
+      assert.equal(report.bytesRead, DISK.length, "of the last attempt");
+      assert.deepEqual(
+        report.phases.map(({ phase, outcome }) => [phase, outcome]),
+        [
+          ["Info", "stream"],
+          ["Transfer", "on-target"],
+          ["Resize", "resized"],
+          ["Complete", undefined],
+        ],
+      );
+    });
   }
 
   /** Serves the next version of the file each time the download is resumed. */
@@ -180,14 +181,12 @@ describe("ImportAttempts", () => {
   }
 
   it("restarts once if the file changes during a streamed download", async () => {
-    for (const threads of [1, 2]) {
-      const scenario = { ...replaced([GZ, '"one"'], [NEW_GZ, '"two"']), options: { threads } };
-      const { report, disk, server } = await importToFile(scenario);
-      assert.ok(disk.equals(NEW_DISK), "none of the old bytes is left");
-      assert.equal(fullGets(server), 2);
-      assert.equal(restarts(report).length, 1);
-      assert.match(restarts(report)[0] ?? "", /changed during the download/);
-    }
+    const scenario = replaced([GZ, '"one"'], [NEW_GZ, '"two"']);
+    const { report, disk, server } = await importToFile(scenario);
+    assert.ok(disk.equals(NEW_DISK), "none of the old bytes is left");
+    assert.equal(fullGets(server), 2);
+    assert.equal(restarts(report).length, 1);
+    assert.match(restarts(report)[0] ?? "", /changed during the download/);
   });
 
   it("restarts if a redirect leads to another path, although the validator and the last bytes are the same", async () => {
@@ -306,25 +305,22 @@ describe("ImportAttempts", () => {
     ["a resumed stream", { bytes: GZ, ...failOnResume({ stallAfter: 1000 }) }],
   ] as const satisfies readonly (readonly [string, Scenario])[]) {
     it(`stops without a restart when aborted during ${what}`, async () => {
-      for (const threads of [1, 2]) {
-        const stop = new AbortController();
-        let requestsAtAbort = 0;
-        const whileRunning = async (attempts: ImportAttempts, server: MisbehavingServer): Promise<void> => {
-          await until(() => attempts.progress.done >= 2 * MIB);
-          requestsAtAbort = server.requests.length;
-          stop.abort();
-        };
-        let server: MisbehavingServer | undefined;
-        const captureServer = async (...given: Parameters<typeof whileRunning>): Promise<void> => {
-          server = given[1];
-          await whileRunning(...given);
-        };
-        const options = { ...("options" in stalled ? stalled.options : {}), threads };
-        const scenario = { ...stalled, signal: stop.signal, options, whileRunning: captureServer };
-        await assert.rejects(importToFile(scenario), Interrupted);
-        assert.ok(server !== undefined && server.requests.length <= requestsAtAbort + 8);
-        assert.equal(fullGets(server), 1);
-      }
+      const stop = new AbortController();
+      let requestsAtAbort = 0;
+      const whileRunning = async (attempts: ImportAttempts, server: MisbehavingServer): Promise<void> => {
+        await until(() => attempts.progress.done >= 2 * MIB);
+        requestsAtAbort = server.requests.length;
+        stop.abort();
+      };
+      let server: MisbehavingServer | undefined;
+      const captureServer = async (...given: Parameters<typeof whileRunning>): Promise<void> => {
+        server = given[1];
+        await whileRunning(...given);
+      };
+      const scenario = { ...stalled, signal: stop.signal, whileRunning: captureServer };
+      await assert.rejects(importToFile(scenario), Interrupted);
+      assert.ok(server !== undefined && server.requests.length <= requestsAtAbort + 8);
+      assert.equal(fullGets(server), 1);
     });
   }
 
@@ -366,14 +362,12 @@ describe("ImportAttempts", () => {
         const versions = [GZ, NEW_GZ, zlib.gzipSync(DISK, { level: 1 })].map((bytes, i) => [bytes, `"${i}"`] as const);
         await assert.rejects(importTo(device, { ...replaced(...versions), options: AS_STREAM }), SourceError);
         assert.ok(fs.readFileSync(backing).subarray(0, MIB).equals(Buffer.alloc(MIB)));
-        for (const threads of [1, 2]) {
-          for (const [scenario, expected] of [
-            [replaced(...versions.slice(0, 2)), NEW_DISK],
-            [failOnResume({ status: 416 }), DISK],
-          ] as const) {
-            await importTo(device, { ...scenario, options: { threads } });
-            assert.ok(fs.readFileSync(backing).subarray(0, DISK.length).equals(expected));
-          }
+        for (const [scenario, expected] of [
+          [replaced(...versions.slice(0, 2)), NEW_DISK],
+          [failOnResume({ status: 416 }), DISK],
+        ] as const) {
+          await importTo(device, scenario);
+          assert.ok(fs.readFileSync(backing).subarray(0, DISK.length).equals(expected));
         }
       });
     },

@@ -95,7 +95,8 @@ describe("DataProcessor", () => {
     }
   });
 
-  it("transfers a plain or gzip-compressed stream", async () => {
+  it("transfers a plain or gzip-compressed stream", async (context) => {
+    const started = writeThreaded(context);
     for (const [bytes, wrappers] of [
       [image, []],
       [zlib.gzipSync(image), ["gzip"]],
@@ -108,6 +109,7 @@ describe("DataProcessor", () => {
       assert.equal(phasesOf(result.report), "Info stream, Transfer on-target, Resize resized, Complete");
       assert.deepEqual([result.report.wrappers, result.report.bytesRead], [wrappers, bytes.length]);
     }
+    assert.ok(started() > 0);
   });
 
   it("reads a compressed file as a stream", async () => {
@@ -258,7 +260,7 @@ describe("DataProcessor", () => {
     }
   });
 
-  it("leaves no output for a rejected or truncated image", async () => {
+  it("leaves no output for a rejected or truncated image", async (context) => {
     for (const { name, refused } of samples().filter((sample) => sample.refused !== undefined)) {
       await assert.rejects(
         runProcessor(sampleBytes(name)),
@@ -266,9 +268,11 @@ describe("DataProcessor", () => {
       );
     }
     for (const threads of [1, 2]) {
+      const started = threads > 1 ? writeThreaded(context) : undefined;
       const cut = image.subarray(0, image.length - 5000);
       await assert.rejects(runProcessor(cut, { options: { threads } }), FormatError);
       await assert.rejects(runProcessor(cut, { source: () => streamSource(cut), options: { threads } }), FormatError);
+      assert.notEqual(started?.(), 0);
     }
     await assert.rejects(runProcessor(zlib.gzipSync(image).subarray(0, -4)), FormatError);
   });

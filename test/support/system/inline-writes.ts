@@ -17,9 +17,14 @@ export function writeInline(context): void {
 /** Gives threads to images of any size until the test ends. @returns a function that counts the threads that have started */
 export function writeThreaded(context): () => number {
   const limit = inlineLimit(0);
+  context.after(() => limit[Symbol.dispose]());
+  return countThreads(context);
+}
+
+/** @returns a function that counts the threads that have started since this call */
+export function countThreads(context): () => number {
   const open = Channel.open.bind(Channel);
   let started = 0;
-  context.after(() => limit[Symbol.dispose]());
   context.mock.method(Channel, "open", async () => {
     const channel = await open();
     started++;
