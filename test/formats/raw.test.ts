@@ -7,7 +7,9 @@ import { allExtents, openImage, readDisk, scanDisk } from "../support/drivers/pa
 const MIB = 1024 * 1024;
 
 function patterned(length: number): Uint8Array {
-  return Uint8Array.from({ length }, (_, i) => (i * 7 + (i >> 9)) & 0xff);
+  const bytes = new Uint8Array(length);
+  for (let i = 0; i < length; i++) bytes[i] = i * 7 + (i >> 9);
+  return bytes;
 }
 
 describe("raw", () => {

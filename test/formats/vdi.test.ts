@@ -9,6 +9,7 @@ import { mutations, parseDamaged, parsePrefixes } from "../support/drivers/damag
 import { allExtents, openImage, readDisk, scanDisk } from "../support/drivers/parse.ts";
 import { asStream } from "../support/drivers/stream-format.ts";
 import { requireTools } from "../support/tools.ts";
+import { isFilled } from "../support/bytes.ts";
 
 const skip = requireTools("qemu-img");
 const MIB = 1024 * 1024;
@@ -124,7 +125,7 @@ describe("vdi", () => {
 
   it("accepts two map entries that point to the same block", () => {
     const image = buildVdi({ blockSize: 4096, virtualSize: 8192, map: [0, 0], blocks: [block(9, 4096)] });
-    assert.ok(readDisk(vdi, image).every((byte) => byte === 9));
+    assert.ok(isFilled(readDisk(vdi, image), 9));
   });
 
   it("accepts a truncated last block only beyond the virtual size", () => {

@@ -11,7 +11,7 @@ import { FormatError } from "../../formats/errors.ts";
 import { unwrapStream } from "../../importer/unwrap/unwrap.ts";
 import { signedGzip } from "../inputs/cases.ts";
 import { partitionedDisk, skip, inputBuilder } from "../inputs/input-builder.ts";
-import { readAll } from "../suites/codec.ts";
+import { readAll } from "../support/drivers/decode.ts";
 import { expectRefusal } from "../support/drivers/expect-conversion.ts";
 
 const DISK = partitionedDisk(80 << 10, 16);

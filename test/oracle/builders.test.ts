@@ -23,6 +23,7 @@ import { buildStreamOptimized } from "../support/builders/vmdk.ts";
 import { rawZstdFrame, skippableFrame } from "../support/builders/zstd.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { requireTools } from "../support/tools.ts";
+import { isFilled } from "../support/bytes.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -232,7 +233,7 @@ function starts(step: number): number[] {
 }
 
 function isZero(at: number, length: number): boolean {
-  return disk.subarray(at, at + length).every((byte) => byte === 0);
+  return isFilled(disk.subarray(at, at + length), 0);
 }
 
 function vhdxWithLog(): Buffer {

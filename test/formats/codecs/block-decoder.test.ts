@@ -4,7 +4,7 @@ import zlib from "node:zlib";
 import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import type { EncodedStored } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
-import { CHOICES, samplePlain } from "../../suites/codec.ts";
+import { CHOICES, samplePlain } from "../../support/drivers/decode.ts";
 import { randomBytes } from "../../support/builders/base-disk.ts";
 
 type Encoding = EncodedStored["encoding"];

@@ -7,7 +7,7 @@ import { reserveMemory, unreservedMemory } from "../../../formats/codecs/budget.
 import { bzip2 } from "../../../formats/codecs/bzip2/bzip2.ts";
 import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
 import { xz } from "../../../formats/codecs/xz/xz.ts";
-import { CountedInput, readAll, samplePlain } from "../../suites/codec.ts";
+import { CountedInput, readAll, samplePlain } from "../../support/drivers/decode.ts";
 import { compressWith } from "../../support/builders/compress.ts";
 import { requireTools } from "../../support/tools.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DecodingStream, type Decoder } from "../../../formats/codecs/decoding-stream.ts";
 import type { InputWindow } from "../../../formats/codecs/input-window.ts";
-import { CountedInput, readAll, samplePlain } from "../../suites/codec.ts";
+import { CountedInput, readAll, samplePlain } from "../../support/drivers/decode.ts";
 
 /** A decoder that copies its input, synchronously or asynchronously. */
 class Copy implements Decoder {

@@ -5,7 +5,7 @@ import { deflateRawSync } from "node:zlib";
 import { bytesStream } from "../../../formats/helpers/byte-stream.ts";
 import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
 import { decodeDeflate } from "../../../formats/codecs/deflate.ts";
-import { assertCode, readAll } from "../../suites/codec.ts";
+import { assertCode, readAll } from "../../support/drivers/decode.ts";
 
 const open = (bytes: Uint8Array) => decodeDeflate(bytesStream(bytes), DEFAULT_DECODING);
 

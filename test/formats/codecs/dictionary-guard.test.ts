@@ -5,7 +5,7 @@ import { lzma } from "../../../formats/codecs/lzma.ts";
 import { xz } from "../../../formats/codecs/xz/xz.ts";
 import { zstd } from "../../../formats/codecs/zstd/zstd.ts";
 import { MIB } from "../../../formats/helpers/bytes.ts";
-import { CountedInput, readAll, samplePlain } from "../../suites/codec.ts";
+import { CountedInput, readAll, samplePlain } from "../../support/drivers/decode.ts";
 import { compressWith } from "../../support/builders/compress.ts";
 import { requireTools } from "../../support/tools.ts";
 

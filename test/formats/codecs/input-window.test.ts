@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { GIVE_BACK_LENGTH, InputWindow, WINDOW_LENGTH } from "../../../formats/codecs/input-window.ts";
-import { CountedInput, samplePlain } from "../../suites/codec.ts";
+import { CountedInput, samplePlain } from "../../support/drivers/decode.ts";
 
 describe("InputWindow", () => {
   for (const step of [1000, 70_000, Number.MAX_SAFE_INTEGER]) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { lzma } from "../../../formats/codecs/lzma.ts";
-import { assertCode, decodeAll, samplePlain } from "../../suites/codec.ts";
+import { assertCode, decodeAll, samplePlain } from "../../support/drivers/decode.ts";
 import { compressWith } from "../../support/builders/compress.ts";
 import { requireTools } from "../../support/tools.ts";
 

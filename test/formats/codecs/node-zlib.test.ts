@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { createZstdPump, NodePump } from "../../../formats/codecs/node-zlib.ts";
-import { samplePlain } from "../../suites/codec.ts";
+import { samplePlain } from "../../support/drivers/decode.ts";
 
 const plain = samplePlain(500_000);
 

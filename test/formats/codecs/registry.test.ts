@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { codecs, detectCodec } from "../../../formats/codecs/registry.ts";
-import { samplePlain } from "../../suites/codec.ts";
+import { samplePlain } from "../../support/drivers/decode.ts";
 import { compressWith } from "../../support/builders/compress.ts";
 import { requireTools } from "../../support/tools.ts";
 

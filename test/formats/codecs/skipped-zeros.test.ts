@@ -10,7 +10,7 @@ import { openIsalInflater } from "../../../formats/codecs/system/isal.ts";
 import { LibzstdFrames } from "../../../formats/codecs/system/libzstd-frames.ts";
 import { Xxh64 } from "../../../formats/codecs/zstd/xxh64.ts";
 import { zstd } from "../../../formats/codecs/zstd/zstd.ts";
-import { assertCode, CountedInput, decodeAll, readAll, samplePlain } from "../../suites/codec.ts";
+import { assertCode, CountedInput, decodeAll, readAll, samplePlain } from "../../support/drivers/decode.ts";
 import { compressWith } from "../../support/builders/compress.ts";
 import { requireLibraries, requireTools } from "../../support/tools.ts";
 import { seeds } from "../../support/seeds.ts";

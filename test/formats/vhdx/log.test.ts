@@ -10,6 +10,7 @@ import { imageOf, inTemporaryFolder } from "../../support/builders/qemu-images.t
 import { allExtents, openImage, parse, readDisk, scanDisk } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
 import * as build from "../../support/builders/vhdx.ts";
+import { isFilled } from "../../support/bytes.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -64,10 +65,7 @@ function fails(code: string, message: RegExp): (error: unknown) => boolean {
 describe("vhdx log", () => {
   it("restores a BAT that exists only in the log", () => {
     const { file, page } = withoutBat();
-    assert.equal(
-      readDisk(vhdx, file).some((b) => b !== 0),
-      false,
-    );
+    assert.equal(!isFilled(readDisk(vhdx, file), 0), false);
     build.writeLog(file, [{ position: 0, sequenceNumber: 1n, changes: [{ offset: build.BAT, bytes: page }] }]);
     assertReplaysLikeQemu(file, disk);
   });

@@ -7,6 +7,7 @@ import { SourceError } from "../../../importer/errors.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { delayedAccess, type DelayedAccess } from "../../support/fakes/delayed-access.ts";
 import { assertProperty } from "../../support/property.ts";
+import { isFilled } from "../../support/bytes.ts";
 
 const KIB = 1024;
 const BLOCK = 16 * KIB;
@@ -29,10 +30,7 @@ async function read(cached: CachedAccess, offset: number, length: number, bytes:
   const count = await cached.readAt(into.subarray(0, length), offset);
   assert.equal(count, Math.max(0, Math.min(length, bytes.length - offset)), `${length} at ${offset}`);
   assert.ok(into.subarray(0, count).equals(bytes.subarray(offset, offset + count)), `${length} at ${offset}`);
-  assert.ok(
-    into.subarray(count).every((byte) => byte === UNTOUCHED),
-    "nothing is written past what is there",
-  );
+  assert.ok(isFilled(into.subarray(count), UNTOUCHED), "nothing is written past what is there");
 }
 
 describe("CachedAccess", () => {
@@ -115,7 +113,7 @@ describe("CachedAccess", () => {
     assert.equal(await cached.readInAdvance(table, BLOCK), table.length);
     assert.equal(await cached.readInAdvance(table, table.length), 0);
     assert.equal(await cached.readAt(table.fill(0), BLOCK), table.length);
-    assert.ok(table.every((byte) => byte === 3));
+    assert.ok(isFilled(table, 3));
     assert.deepEqual(file.asked, [{ offset: BLOCK, length: table.length }]);
   });
 

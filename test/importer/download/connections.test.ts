@@ -19,6 +19,7 @@ import {
   type Fault,
   type ServerSettings,
 } from "../../support/servers/misbehaving-server.ts";
+import { isFilled } from "../../support/bytes.ts";
 
 const BYTES = baseDisk(1_000_003);
 
@@ -154,7 +155,7 @@ describe("Connections.readAt", () => {
       await assert.rejects(async () => await file.readAt(new Uint8Array(10), 0), Interrupted);
       file.close();
       assert.equal(server.requests.length, 3);
-      assert.ok(buffers.every((buffer) => buffer.every((byte) => byte === 0xa5)));
+      assert.ok(buffers.every((buffer) => isFilled(buffer, 0xa5)));
     });
   });
 

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
 import { ChecksummedStream, parseChecksum } from "../../../importer/io/checksum.ts";
 import { SourceError, UsageError } from "../../../importer/errors.ts";
-import { CountedInput } from "../../suites/codec.ts";
+import { CountedInput } from "../../support/drivers/decode.ts";
 
 const bytes = Buffer.from(Array.from({ length: 300_000 }, (_, i) => i % 253));
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CountedStream } from "../../../importer/io/counted-stream.ts";
-import { CountedInput, readAll } from "../../suites/codec.ts";
+import { CountedInput, readAll } from "../../support/drivers/decode.ts";
 import { sparseStreamOf } from "../../support/fakes/streams.ts";
 
 const bytes = Buffer.from("what is counted");

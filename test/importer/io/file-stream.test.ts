@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FileStream } from "../../../importer/io/file-stream.ts";
-import { readAll } from "../../suites/codec.ts";
+import { readAll } from "../../support/drivers/decode.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { withStored } from "../../support/drivers/job-files.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { PeekedStream } from "../../../importer/io/peeked-stream.ts";
-import { CountedInput, readAll } from "../../suites/codec.ts";
+import { CountedInput, readAll } from "../../support/drivers/decode.ts";
 import { sparseStreamOf } from "../../support/fakes/streams.ts";
 
 const bytes = Buffer.from(Array.from({ length: 1000 }, (_, i) => i % 251));

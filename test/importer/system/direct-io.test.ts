@@ -7,6 +7,7 @@ import { withExt4 } from "../../support/system/loop-device.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 import { skipped } from "../../support/skip.ts";
+import { isFilled } from "../../support/bytes.ts";
 
 const skip =
   requireLoopDevices() ||
@@ -20,7 +21,7 @@ describe("alignedBuffer", { skip }, () => {
       const fd = fs.openSync(path.join(folder, "file"), flags, 0o600);
       const buffer = alignedBuffer(64 * 1024, 4096);
       assert.equal(buffer.length, 64 * 1024);
-      assert.ok(buffer.every((byte) => byte === 0));
+      assert.ok(isFilled(buffer, 0));
       buffer.fill(3);
       assert.equal(fs.writeSync(fd, buffer, 0, buffer.length, 0), buffer.length);
       // A misaligned write fails, which proves that O_DIRECT is in effect.

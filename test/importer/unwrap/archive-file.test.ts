@@ -4,7 +4,7 @@ import { tar } from "../../../formats/archives/tar/tar.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import type { RandomAccess } from "../../../importer/io/random-access.ts";
 import { openMember, type OpenedMember } from "../../../importer/unwrap/archive-file.ts";
-import { readAll } from "../../suites/codec.ts";
+import { readAll } from "../../support/drivers/decode.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { buildOva, ovaEntries } from "../../support/builders/ova.ts";
 import { buildQcow2 } from "../../support/builders/qcow2.ts";

@@ -6,7 +6,7 @@ import type { ChosenMember } from "../../../formats/archives/choose-member.ts";
 import { tar } from "../../../formats/archives/tar/tar.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { openMemberStream } from "../../../importer/unwrap/archive-stream.ts";
-import { readAll } from "../../suites/codec.ts";
+import { readAll } from "../../support/drivers/decode.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { noise } from "../../support/builders/noise.ts";
 import { manifestOf, ovaEntries, buildOva, type OvaOptions } from "../../support/builders/ova.ts";

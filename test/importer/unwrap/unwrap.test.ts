@@ -13,7 +13,7 @@ import {
   type Unwrapped,
   type UnwrapOptions,
 } from "../../../importer/unwrap/unwrap.ts";
-import { readAll } from "../../suites/codec.ts";
+import { readAll } from "../../support/drivers/decode.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { buildQcow2 } from "../../support/builders/qcow2.ts";
 import { buildTar } from "../../support/builders/tar.ts";

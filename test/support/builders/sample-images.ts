@@ -13,6 +13,8 @@ export interface Sample extends ManifestEntry {
   readonly name: string;
 }
 
+let listed: readonly Sample[] | undefined;
+
 /** Every sample that the manifest lists. */
 export function samples(): Sample[] {
   return readManifest().map((entry) => ({
@@ -27,7 +29,7 @@ export function samples(): Sample[] {
  * @throws Error for a name that the manifest does not list
  */
 export function sampleBytes(name: string): Buffer {
-  const sample = samples().find((candidate) => candidate.name === name);
+  const sample = (listed ??= samples()).find((candidate) => candidate.name === name);
   if (sample === undefined) throw new Error(`images/manifest.json lists no ${name}`);
   const stored = readFileSync(path.join(IMAGES_FOLDER, sample.file));
   return sample.packed ? zlib.gunzipSync(stored) : stored;

@@ -4,6 +4,7 @@
  * The layout is qemu's: headers and region tables, log at 1 MiB, BAT at 2 MiB, metadata at 3 MiB, payload from 4 MiB on. A
  * test changes what it likes and then calls `sealVhdx`, which makes the checksums right again.
  */
+import { isFilled } from "../bytes.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -57,7 +58,7 @@ export function buildVhdx(plan: VhdxPlan): Buffer {
   const blocks = Array.from({ length: blockCount }, (_, block) => block);
   const contentOf = (block: number): Uint8Array => plan.disk.subarray(block * blockSize, (block + 1) * blockSize);
   const stateOf = (block: number): number =>
-    plan.stateOf?.(block) ?? (contentOf(block).some((b) => b !== 0) ? BLOCK_FULLY_PRESENT : BLOCK_ZERO);
+    plan.stateOf?.(block) ?? (isFilled(contentOf(block), 0) ? BLOCK_ZERO : BLOCK_FULLY_PRESENT);
   const present = blocks.filter((block) => stateOf(block) === BLOCK_FULLY_PRESENT);
   if (plan.reversed === true) present.reverse();
 

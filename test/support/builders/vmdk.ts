@@ -5,6 +5,7 @@
  * Offsets are those of VMware's "Virtual Disk Format 5.0"; numbers are little-endian, offsets in sectors of 512 bytes.
  */
 import zlib from "node:zlib";
+import { isFilled } from "../bytes.ts";
 
 const SECTOR = 512;
 
@@ -117,7 +118,7 @@ export function buildStreamOptimized(disk: Buffer, options: StreamOptions = {}):
     for (const slot of options.reversed === true ? indexes.toReversed() : indexes) {
       const at = (first + slot) * grainBytes;
       const grain = disk.subarray(at, at + grainBytes);
-      if (grain.some((byte) => byte !== 0)) table[slot] = put(grainMarker((first + slot) * grainSize, grain));
+      if (!isFilled(grain, 0)) table[slot] = put(grainMarker((first + slot) * grainSize, grain));
     }
     if (table.every((entry) => entry === 0)) {
       directoryEntries.push(0);

@@ -72,6 +72,7 @@ export function extentBytes(extent: Extent, file: Uint8Array): Uint8Array {
   if (stored.encoding === "inline") return stored.bytes;
   const bytes = file.subarray(stored.offset, stored.offset + stored.length);
   if (stored.encoding === "plain") {
+    if (bytes.length === extent.length) return bytes;
     const whole = new Uint8Array(extent.length); // the last cluster may be cut short by the end of the file
     whole.set(bytes);
     return whole;
@@ -96,7 +97,8 @@ function decode(encoding: "deflate" | "zlib" | "zstd" | "vmdk-grain", bytes: Uin
 export function readDisk(format: DiskFormat, file: Uint8Array, step?: number): Uint8Array {
   const image = openImage(format, file);
   const disk = new Uint8Array(image.virtualSize ?? 0);
-  for (const extent of allExtents(image, file, step)) disk.set(extentBytes(extent, file), extent.offset);
+  for (const extent of allExtents(image, file, step))
+    if (extent.kind === "data") disk.set(extentBytes(extent, file), extent.offset);
   return disk;
 }
 

@@ -2,6 +2,7 @@
  * Streams from bytes in memory, in whatever pieces a test wants.
  */
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
+import { isFilled } from "../bytes.ts";
 
 /** Serves `bytes` in chunks of `length(i)` bytes, every other one asynchronously. */
 export function streamOf(bytes: Uint8Array, length: (piece: number) => number = () => bytes.length): ByteStream {
@@ -22,13 +23,15 @@ export function streamOf(bytes: Uint8Array, length: (piece: number) => number = 
 /** Like streamOf, but reports chunks of zeros as holes. */
 export function sparseStreamOf(bytes: Uint8Array, length?: (piece: number) => number): Required<ByteStream> {
   const inner = streamOf(bytes, length);
+  let buffer = new Uint8Array(0);
   return {
     read: (into) => inner.read(into),
     async readSparse(into) {
-      const piece = new Uint8Array(into.length);
-      const count = await inner.read(piece);
-      if (count > 0 && piece.every((byte) => byte === 0)) return -count;
-      into.set(piece.subarray(0, count));
+      if (buffer.length < into.length) buffer = new Uint8Array(into.length);
+      const count = await inner.read(buffer.subarray(0, into.length));
+      const piece = buffer.subarray(0, count);
+      if (count > 0 && isFilled(piece, 0)) return -count;
+      into.set(piece);
       return count;
     },
     close: () => undefined,

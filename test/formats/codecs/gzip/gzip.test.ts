@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { crc32 } from "node:zlib";
 import { gzip } from "../../../../formats/codecs/gzip/gzip.ts";
-import { assertCode, CHOICES, decodeAll, describeCodec, samplePlain } from "../../../suites/codec.ts";
+import { describeCodec } from "../../../suites/codec.ts";
+import { assertCode, CHOICES, decodeAll, samplePlain } from "../../../support/drivers/decode.ts";
 import { compressWith } from "../../../support/builders/compress.ts";
 import { requireTools } from "../../../support/tools.ts";
 

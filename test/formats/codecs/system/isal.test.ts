@@ -3,9 +3,10 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { InputWindow } from "../../../../formats/codecs/input-window.ts";
 import { openIsalInflater } from "../../../../formats/codecs/system/isal.ts";
-import { CountedInput, samplePlain } from "../../../suites/codec.ts";
+import { CountedInput, samplePlain } from "../../../support/drivers/decode.ts";
 import { noise } from "../../../support/builders/noise.ts";
 import { requireLibraries } from "../../../support/tools.ts";
+import { isFilled } from "../../../support/bytes.ts";
 
 const inflater = openIsalInflater();
 
@@ -29,7 +30,7 @@ describe("ISA-L", { skip: requireLibraries("libisal2") }, () => {
         }
         while ((window.refill() as number) > 0);
         assert.equal(window.length, 12, `level ${level}, in pieces of ${step}`);
-        assert.ok(window.bytes().every((byte) => byte === 0x55));
+        assert.ok(isFilled(window.bytes(), 0x55));
         assert.ok(Buffer.from(into.slice(0, filled)).equals(Buffer.from(plain)));
         assert.equal(inflater.crc, zlib.crc32(plain));
       }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import zlib from "node:zlib";
 import { openLibdeflate } from "../../../../formats/codecs/system/libdeflate.ts";
-import { samplePlain } from "../../../suites/codec.ts";
+import { samplePlain } from "../../../support/drivers/decode.ts";
 import { requireLibraries } from "../../../support/tools.ts";
 
 const libdeflate = openLibdeflate();

@@ -4,7 +4,7 @@ import { crc32 } from "node:zlib";
 import { DEFAULT_DECODING } from "../../../../formats/codecs/codec.ts";
 import { DecodingStream } from "../../../../formats/codecs/decoding-stream.ts";
 import { openLiblzma } from "../../../../formats/codecs/system/liblzma.ts";
-import { assertCode, CountedInput, readAll, samplePlain } from "../../../suites/codec.ts";
+import { assertCode, CountedInput, readAll, samplePlain } from "../../../support/drivers/decode.ts";
 import { compressWith } from "../../../support/builders/compress.ts";
 import { requireTools } from "../../../support/tools.ts";
 

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { zstd } from "../../../../formats/codecs/zstd/zstd.ts";
 import { FormatError } from "../../../../formats/errors.ts";
-import { assertCode, decodeAll, samplePlain } from "../../../suites/codec.ts";
+import { assertCode, decodeAll, samplePlain } from "../../../support/drivers/decode.ts";
 import { streamOf } from "../../../support/fakes/streams.ts";
 import { requireLibraries } from "../../../support/tools.ts";
 

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { it } from "node:test";
 import zlib from "node:zlib";
 import { openLibzstd } from "../../../../formats/codecs/system/libzstd.ts";
-import { samplePlain } from "../../../suites/codec.ts";
+import { samplePlain } from "../../../support/drivers/decode.ts";
 import { isolatedEnv } from "../../../support/isolation.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 import { requireLibraries } from "../../../support/tools.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { DecodingStream } from "../../../../formats/codecs/decoding-stream.ts";
 import { PortableXz } from "../../../../formats/codecs/xz/portable-xz.ts";
-import { CountedInput, readAll, samplePlain } from "../../../suites/codec.ts";
+import { CountedInput, readAll, samplePlain } from "../../../support/drivers/decode.ts";
 import { compressWith } from "../../../support/builders/compress.ts";
 import { requireTools } from "../../../support/tools.ts";
 

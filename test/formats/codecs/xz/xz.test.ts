@@ -3,15 +3,8 @@ import { describe, it } from "node:test";
 import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { DEFAULT_DECODING } from "../../../../formats/codecs/codec.ts";
 import { xz } from "../../../../formats/codecs/xz/xz.ts";
-import {
-  assertCode,
-  CHOICES,
-  CountedInput,
-  decodeAll,
-  describeCodec,
-  readAll,
-  samplePlain,
-} from "../../../suites/codec.ts";
+import { describeCodec } from "../../../suites/codec.ts";
+import { assertCode, CHOICES, CountedInput, decodeAll, readAll, samplePlain } from "../../../support/drivers/decode.ts";
 import { compressWith } from "../../../support/builders/compress.ts";
 import { requireLibraries, requireTools } from "../../../support/tools.ts";
 

@@ -5,7 +5,7 @@ import * as fc from "fast-check";
 import { GIB, KIB, MIB } from "../../../../formats/helpers/bytes.ts";
 import { DEFAULT_DECODING } from "../../../../formats/codecs/codec.ts";
 import { xz } from "../../../../formats/codecs/xz/xz.ts";
-import { CHOICES, CountedInput, decodeAll, readAll, samplePlain } from "../../../suites/codec.ts";
+import { CHOICES, CountedInput, decodeAll, readAll, samplePlain } from "../../../support/drivers/decode.ts";
 import { compressWith } from "../../../support/builders/compress.ts";
 import { requireTools } from "../../../support/tools.ts";
 import { assertProperty } from "../../../support/property.ts";

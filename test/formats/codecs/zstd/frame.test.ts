@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { FrameWalker, isZstdMagic, readFrameHeader, type ZstdFrame } from "../../../../formats/codecs/zstd/frame.ts";
-import { samplePlain } from "../../../suites/codec.ts";
+import { samplePlain } from "../../../support/drivers/decode.ts";
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(" ", ""), "hex");
 

@@ -4,7 +4,7 @@ import zlib from "node:zlib";
 import { InputWindow } from "../../../../formats/codecs/input-window.ts";
 import { readFrameHeader, type ZstdFrame } from "../../../../formats/codecs/zstd/frame.ts";
 import { NodeZstd } from "../../../../formats/codecs/zstd/node-zstd.ts";
-import { CountedInput, samplePlain } from "../../../suites/codec.ts";
+import { CountedInput, samplePlain } from "../../../support/drivers/decode.ts";
 
 it("NodeZstd consumes one frame exactly, whatever follows it", async () => {
   const plain = samplePlain(10_000);

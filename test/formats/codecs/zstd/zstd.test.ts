@@ -3,15 +3,8 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { zstd } from "../../../../formats/codecs/zstd/zstd.ts";
-import {
-  assertCode,
-  CHOICES,
-  CountedInput,
-  decodeAll,
-  describeCodec,
-  readAll,
-  samplePlain,
-} from "../../../suites/codec.ts";
+import { describeCodec } from "../../../suites/codec.ts";
+import { assertCode, CHOICES, CountedInput, decodeAll, readAll, samplePlain } from "../../../support/drivers/decode.ts";
 import { compressWith } from "../../../support/builders/compress.ts";
 import { requireTools } from "../../../support/tools.ts";
 

@@ -14,6 +14,7 @@ import {
   type ServerSettings,
 } from "../../../support/servers/misbehaving-server.ts";
 import { extentsOf } from "../../../support/servers/ovirt-engine.ts";
+import { isFilled } from "../../../support/bytes.ts";
 
 const MIB = 1024 * 1024;
 
@@ -64,7 +65,7 @@ describe("ExtentStream", () => {
       const into = new Uint8Array(MIB);
       assert.equal(server.requests.length, 0);
       assert.equal(await stream.read(into), MIB);
-      assert.ok(into.every((byte) => byte === 0));
+      assert.ok(isFilled(into, 0));
       assert.ok((await stream.read(into)) > 0);
       assert.equal(server.requests.length, 2);
     });
@@ -74,7 +75,7 @@ describe("ExtentStream", () => {
     await withStream({}, 1, async (stream) => {
       const into = new Uint8Array(100).fill(7);
       assert.equal(await stream.read(into), 100);
-      assert.ok(into.every((byte) => byte === 0));
+      assert.ok(isFilled(into, 0));
     });
   });
 

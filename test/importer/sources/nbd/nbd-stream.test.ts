@@ -10,6 +10,7 @@ import { readAll } from "../../../support/fakes/http-client.ts";
 import { withNbdServer } from "../../../support/servers/nbd-server.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 import { requireTools } from "../../../support/tools.ts";
+import { isFilled } from "../../../support/bytes.ts";
 
 const DISK = Buffer.concat([baseDisk(8 * 1024 * 1024), Buffer.alloc(5 * 1024 * 1024), Buffer.alloc(512, 7)]);
 
@@ -77,7 +78,7 @@ describe("NbdStream", { skip: requireTools("nbdkit", "qemu-nbd") }, () => {
         let total = 0;
         for (let count = -1; count !== 0; total += count) count = await stream.read(into);
         assert.equal(total, client.size);
-        assert.ok(into.every((byte) => byte === 0));
+        assert.ok(isFilled(into, 0));
         assert.equal(logged(folder, / Read id=/), 0);
         assert.ok(logged(folder, /Extents id/) <= 2);
       },

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import { describe, it } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { BlockDeviceTarget } from "../../../../importer/targets/device/block-device.ts";
 import { Warnings } from "../../../../importer/warnings.ts";
 import { SectorWriter } from "../../../../importer/targets/writer/sector-writer.ts";
@@ -110,6 +111,8 @@ for (const sectorSize of [512, 4096]) {
         device.content = content;
         const isWhole = [OLD, OLD_WITH_GAP, NEW].some((disk) => disk.join() === content.join());
         assert.equal(verdict(), isWhole ? "keeps" : "imports", JSON.stringify({ key, history }));
+        // Aligned buffers are freed only between turns of the event loop.
+        await setImmediate();
         // Over a whole disk, these are runs with --force.
         for (const run of RUNS) {
           device.content = content;
