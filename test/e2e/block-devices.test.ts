@@ -14,7 +14,7 @@ import { noise } from "../support/builders/noise.ts";
 import { traceDecant } from "../support/process/start-decant.ts";
 import { withFolder, withLoopDevice, withTmpfs } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requirePtrace, requireTools } from "../support/tools.ts";
-import { countThreads, writeThreaded } from "../support/system/inline-writes.ts";
+import { countThreads, writeInline, writeThreaded } from "../support/system/inline-writes.ts";
 
 const MIB = 1024 * 1024;
 const DEVICE_SIZE = 8 * MIB;
@@ -80,9 +80,10 @@ describe(
 
     for (const [index, setup] of setups.entries()) {
       const { sectorSize, threads, direct, source } = setup;
-      const title = `writes the disk and nothing after it: ${sectorSize}-byte sectors, ${threads} thread(s), ${direct ? "direct" : "buffered"}, from ${source}`;
+      const title = `writes the disk and nothing after it: ${sectorSize}-byte sectors, ${threads === 1 ? "on the main thread" : `${threads} threads`}, ${direct ? "direct" : "buffered"}, from ${source}`;
       it(title, async (context) => {
-        // The images are too small for threads otherwise.
+        if (threads === 1) writeInline(context);
+        // The images are too small for further threads otherwise.
         const started = threads > 1 ? writeThreaded(context) : countThreads(context);
         await withDevice(sectorSize, async (device, backing) => {
           // Every other format, so that each still meets both sector sizes and both kinds of source.
