@@ -19,7 +19,7 @@ import { batchesOf, runBatches } from "./runner/batches.ts";
 import { installTools } from "./runner/install.ts";
 import { fixturesOf } from "./runner/prepare.ts";
 import { testFiles } from "./runner/test-files.ts";
-import { tierOf, TIERS } from "./runner/tiers.ts";
+import { tierOf } from "./runner/tiers.ts";
 import { LOOPBACK, withNetworkGuard } from "./support/isolation.ts";
 import { withTemporaryFolder } from "./support/system/temporary-folder.ts";
 
@@ -43,7 +43,7 @@ process.exitCode = await main(process.argv.slice(2));
 async function main(args: readonly string[]): Promise<number> {
   const files = testFiles(args);
   if (files.length === 0) {
-    console.error(`no test file matches ${args.join(" ")}; the tiers are ${TIERS.join(", ")}`);
+    console.error(`no test file matches ${args.join(" ")}`);
     return 2;
   }
   installTools(files);

@@ -3,7 +3,7 @@
  */
 import { globSync } from "node:fs";
 import path from "node:path";
-import { tierOf } from "./tiers.ts";
+import { tierOf, TIERS } from "./tiers.ts";
 
 /** The files in the named folders and files, else those of the `--tier=` options, else the fast tier. */
 export function testFiles(args: readonly string[]): string[] {
@@ -11,5 +11,7 @@ export function testFiles(args: readonly string[]): string[] {
   const places = args.filter((arg) => !arg.startsWith("-")).map((place) => path.relative(".", place));
   if (places.length > 0) return all.filter((file) => places.some((place) => `${file}/`.startsWith(`${place}/`)));
   const tiers = args.flatMap((arg) => /^--tier=(.*)/.exec(arg)?.[1] ?? []);
+  const unknown = tiers.find((tier) => !TIERS.some((known) => known === tier));
+  if (unknown !== undefined) throw new Error(`there is no tier ${unknown}; the tiers are ${TIERS.join(", ")}`);
   return all.filter((file) => (tiers.length === 0 ? ["fast"] : tiers).includes(tierOf(file)));
 }

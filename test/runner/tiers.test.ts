@@ -16,3 +16,7 @@ it("no test that runs beside the cluster needs the browser", () => {
   const needsBrowser = (file) => importsBelow(file).some(([, name]) => name === "test/support/process/browser.ts");
   assert.deepEqual(testFiles(["--tier=integration"]).filter(needsBrowser), []);
 });
+
+it("an unknown tier is refused, also beside a known one", () => {
+  assert.throws(() => testFiles(["--tier=fast", "--tier=sweep"]), /no tier sweep/);
+});
