@@ -34,7 +34,7 @@ export function runBatches(batches: readonly string[][], folder: string, run: (s
 export function batchesOf(files: readonly string[]): string[][] {
   const shared = files.filter(canShareProcess);
   const batches = files.filter((file) => !shared.includes(file)).map((file) => [file]);
-  for (const members of Map.groupBy(shared, (file) => `${tierOf(file)} ${LAYER.exec(file)}`).values())
+  for (const members of Map.groupBy(shared, (file) => `${tierOf(file)} ${LAYER.exec(file)?.[0]}`).values())
     while (members.length > 0) batches.push(members.splice(0, MAX_FILES[tierOf(members[0])]));
   return batches;
 }
