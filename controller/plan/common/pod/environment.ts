@@ -10,7 +10,8 @@ import type { ClusterFacts } from "../cluster-facts.ts";
 import { overheadOf } from "../config-values.ts";
 import { unwrittenIsZero } from "../unwritten-is-zero.ts";
 import { PROXY_CERT_DIR, proxyCertificatesFor } from "./proxy-certificates.ts";
-import type { WorkerRequest } from "./worker-request.ts";
+import { isStage, type WorkerRequest } from "./worker-request.ts";
+import { holdsStage } from "../checkpoints.ts";
 
 export const CERT_DIR = "/certs";
 const GOOGLE_DIR = "/google";
@@ -42,6 +43,8 @@ export function targetEnvironment(
   request: WorkerRequest,
   facts: ClusterFacts,
 ): readonly EnvironmentVariable[] {
+  // Forklift notices a failed stage only by its restarts.
+  const restarts = facts.settings.restartsTerminalErrors === true || isStage(request) || holdsStage(claim);
   return [
     envVar("IMPORTER_CONTENTTYPE", request.contentType),
     envVar("IMPORTER_IMAGE_SIZE", claim.spec.resources?.requests?.["storage"]),
@@ -50,7 +53,7 @@ export function targetEnvironment(
     envVar("CACHE_MODE", request.directIo ? "TRYNONE" : ""),
     envVar("DECANT_CONTROLLER", "1"),
     ...(unwrittenIsZero(claim, facts) ? [envVar("DECANT_UNWRITTEN_IS_ZERO", "true")] : []),
-    ...(facts.settings.restartsTerminalErrors === true ? [envVar("DECANT_RESTART_ERRORS", "1")] : []),
+    ...(restarts ? [envVar("DECANT_RESTART_ERRORS", "1")] : []),
     ...overrideEnvironment(request, facts),
   ];
 }

@@ -73,6 +73,16 @@ describe("the environment of a worker", () => {
     assert.deepEqual([reports(facts()), reports(cluster)], [true, false]);
   });
 
+  it("restarts each stage of a warm migration after terminal errors, also a cutover that copies the whole disk", () => {
+    const restarts = (more) => {
+      const annotations = { [ANNOTATIONS.importSource]: "imageio", [ANNOTATIONS.checkpointCurrent]: "two", ...more };
+      return environmentOf(claim({ annotations }), facts()).some(({ name }) => name === "DECANT_RESTART_ERRORS");
+    };
+    const final = { [ANNOTATIONS.checkpointFinal]: "true" };
+    const cutover = { ...final, [`${ANNOTATIONS.checkpointCopied}one`]: "pod" };
+    assert.deepEqual([restarts({}), restarts(cutover), restarts(final)], [true, true, false]);
+  });
+
   it("carries every setting of an http import, with $(VAR) references escaped", () => {
     const config = configOf(
       claim({
