@@ -14,6 +14,7 @@ import { controllerOf, isControlledBy } from "../../api/ownership.ts";
 import { hasPodRole } from "../../api/pods.ts";
 import type { ActionList } from "./action-list.ts";
 import { diskState } from "./claim-state.ts";
+import { holdsStage } from "./checkpoints.ts";
 
 export type DataObject = Claim | Snapshot | DataVolume;
 
@@ -53,6 +54,8 @@ export function deleteData(
   lookup: Lookup,
 ): readonly KubeObject[] {
   if (isTerminating(object) || !isMadeFor(object, evidence.madeFor)) return [];
+  // The snapshot of a copied stage is soon gone, so no evidence is enough.
+  if (object.kind === "PersistentVolumeClaim" && holdsStage(object)) return [];
   if (evidence.cause !== "retired" && mayHaveFinished(object, lookup)) return [];
   const holders = [...usersOf(object, lookup), ...(evidence.clones ?? [])].filter(
     (holder) => !isTerminating(holder) && (evidence.cause !== "replaced" || isScheduledPod(holder)),

@@ -32,6 +32,13 @@ describe("deleteData", () => {
       false,
     ],
     ["deletes a failed PVC that was made for its DataVolume", made(), owner, "failed", true],
+    [
+      "keeps a PVC that holds a copied stage, whatever the cause",
+      made({ [ANNOTATIONS.checkpointCurrent]: "two", [`${ANNOTATIONS.checkpointCopied}one`]: "pod" }),
+      owner,
+      "retired",
+      false,
+    ],
     ["keeps an adopted PVC", made({ [ANNOTATIONS.createdForDataVolume]: "other" }), owner, "retired", false],
     [
       "keeps a failed PVC whose worker once succeeded",
