@@ -44,6 +44,8 @@ export type NbdExport = Pick<
   "size" | "blockSize" | "maxReadLength" | "name" | "read" | "blockStatus" | "close"
 >;
 
+const ESHUTDOWN = 108;
+
 /** The limit on separate ranges in the reply to one read. It allows for 2 MiB sent as shuffled 512-byte sectors. */
 const MAX_FRAGMENTS = 4096;
 
@@ -270,6 +272,8 @@ export class NbdClient {
 
   #finish(cookie: number): void {
     const pending = this.#waiting(cookie);
+    // The protocol requires the client to disconnect.
+    if (pending.error?.number === ESHUTDOWN) throw new SourceError("SOURCE_TRUNCATED", `${this.name} is shutting down`);
     this.#pending.delete(cookie);
     pending.settle(undefined);
   }

@@ -163,6 +163,14 @@ describe("NbdClient", () => {
     });
   });
 
+  it("takes ESHUTDOWN for a lost connection, and sends nothing more", async () => {
+    await withAnswers(handshake(chunk(0x8001, numbers([32, 108], [16, 0]))), async (connect) => {
+      const client = await connect();
+      for (const offset of [0, 512])
+        await assert.rejects(client.read(offset, 512), fails("SOURCE_TRUNCATED", /shutting down/));
+    });
+  });
+
   it("reports why a handshake is invalid", async () => {
     const cases: [answers: Buffer[], code: string, words: RegExp][] = [
       [[Buffer.from("SSH-2.0-OpenSSH_9.2p1 Debian")], "SOURCE_UNAVAILABLE", /invalid greeting/],
