@@ -13,7 +13,7 @@ interface Ban {
 /** Lowest first. A layer imports only from earlier rows; layers in one row are independent of each other. */
 const IMPORTER_LAYERS = [
   ["options.ts"],
-  ["errors.ts", "phases.ts", "warnings.ts"],
+  ["errors.ts", "phases.ts", "waits.ts", "warnings.ts"],
   ["system"],
   ["io", "network"],
   ["contract", "unwrap", "http", "targets"],

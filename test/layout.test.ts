@@ -42,6 +42,7 @@ describe("layout", () => {
       "importer/index.ts",
       "importer/options.ts",
       "importer/phases.ts",
+      "importer/waits.ts",
       "importer/warnings.ts",
     ];
     assert.deepEqual(sources("{controller,importer}/*.ts"), loose);

@@ -1,6 +1,6 @@
 /**
- * Scrapes the progress of running workers (`45.31%`), its speed, and any pause that their source demands, from their metrics endpoints. The endpoint and its self-signed
- * certificate are untrusted, so size and time are limited and only numbers are read.
+ * Scrapes the progress of running workers (`45.31%`), its speed, and what they wait for, from their metrics endpoints. The endpoint and its self-signed
+ * certificate are untrusted, so size and time are limited, and only numbers and known labels are read.
  */
 import https from "node:https";
 import net from "node:net";
@@ -11,6 +11,7 @@ import { sendRequest, readText } from "../kube/http-exchange.ts";
 import { PROGRESS_METRIC } from "../../importer/contract/progress-metric.ts";
 import { PAUSE_METRIC, pauseText } from "../../importer/contract/server-pause.ts";
 import { RATE_METRIC, speedText, TIME_LEFT_METRIC } from "../../importer/contract/speed-metrics.ts";
+import { WAIT_METRIC, WHOLE_COPY_CAUSES, WHOLE_COPY_METRIC } from "../../importer/contract/waits.ts";
 
 export interface WorkerProgress {
   readonly progress: string | undefined;
@@ -58,7 +59,16 @@ const PAUSE_LINE = new RegExp(`^${PAUSE_METRIC.name}\\{${PAUSE_METRIC.label}="(\
 
 function waitIn(page: string): string | undefined {
   const [, status, seconds] = PAUSE_LINE.exec(page) ?? [];
-  return status === undefined ? undefined : pauseText({ status: Number(status), seconds: Number(seconds) });
+  if (status !== undefined) return pauseText({ status: Number(status), seconds: Number(seconds) });
+  return WAIT_METRIC.values.find((wait) => isSet(page, WAIT_METRIC, wait));
+}
+
+function isSet(
+  page: string,
+  { name, label }: { readonly name: string; readonly label: string },
+  value: string,
+): boolean {
+  return page.includes(`\n${name}{${label}="${value}"} 1`);
 }
 
 const RATE_LINE = new RegExp(`^${RATE_METRIC.name} (\\d{1,15})$`, "m");
@@ -67,7 +77,9 @@ const TIME_LEFT_LINE = new RegExp(`^${TIME_LEFT_METRIC.name} (?:(\\d{1,9})|.*)$`
 function speedIn(page: string): string | undefined {
   const [, rate] = RATE_LINE.exec(page) ?? [];
   const left = TIME_LEFT_LINE.exec(page);
-  return rate && speedText(Number(rate), left === null ? undefined : Number(left[1]));
+  const speed = rate && speedText(Number(rate), left === null ? undefined : Number(left[1]));
+  const [, cause] = Object.entries(WHOLE_COPY_CAUSES).find(([code]) => isSet(page, WHOLE_COPY_METRIC, code)) ?? [];
+  return cause === undefined ? speed : `Copying the whole disk, because ${cause}${speed ? `: ${speed}` : ""}`;
 }
 
 /** @returns undefined on a timeout; the worker may be starting or exiting */

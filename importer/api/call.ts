@@ -12,7 +12,7 @@ import { UsageError, type SourceError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { systemClock } from "../http/timing/clock.ts";
 import { pauseText } from "../contract/server-pause.ts";
-import { isReconnecting, type ServerPause } from "../http/timing/outage.ts";
+import { isReconnecting, MIN_SHOWN_SECONDS, type ServerPause } from "../http/timing/outage.ts";
 import { DirectReads } from "../io/direct-reads.ts";
 import type { Pace } from "../io/random-access.ts";
 import { throttledFile, throttledStream } from "../io/throttle.ts";
@@ -27,6 +27,7 @@ import { checkCertificates, httpOptionsOf, netrcCredentials } from "./connection
 import type { CommonOptions, ConvertOptions, ImageOptions, ImageSource } from "./types.ts";
 import { chooseBudget, decoderChoice, outputsOf } from "./defaults.ts";
 import type { Warnings } from "../warnings.ts";
+import type { Wait } from "../waits.ts";
 
 /** A path or URL that has yet to be opened, or a stream from the caller. */
 export type PendingSource = string | Source;
@@ -96,6 +97,8 @@ export class Call {
   readonly #locks: SourceLocks[] = [];
   readonly #cancel = new AbortController();
   readonly #refusedLogins = new Map<string, SourceError>();
+  /** When the remote source that is being opened was first asked. */
+  #openingSince: number | undefined;
 
   /** @throws UsageError, Interrupted */
   constructor(
@@ -147,9 +150,15 @@ export class Call {
     return this.#http.outage?.pauses.values().next().value;
   }
 
+  /** What the call waits for, other than a server's pause. */
+  get wait(): Wait | undefined {
+    const isSlow = performance.now() - (this.#openingSince ?? Infinity) >= MIN_SHOWN_SECONDS * 1000;
+    return this.#http.outage?.waitingFor ?? (isSlow ? "the server to answer" : undefined);
+  }
+
   get waitingFor(): string | undefined {
     const { serverPause } = this;
-    return serverPause === undefined ? this.#http.outage?.waitingFor : pauseText(serverPause);
+    return serverPause === undefined ? this.wait : pauseText(serverPause);
   }
 
   /**
@@ -203,11 +212,14 @@ export class Call {
       registry: { ...common.registry, copy, pace: this.#pace },
       locks,
     };
-    const source = await orInterrupted(openSource(pending, options, type), this.signal, (late) => late.close());
+    const isLocal = type === "file" || type === "stdin";
+    if (!isLocal) this.#openingSince = performance.now();
+    const opening = openSource(pending, options, type).finally(() => (this.#openingSince = undefined));
+    const source = await orInterrupted(opening, this.signal, (late) => late.close());
     this.resources.use(source);
     const whole = await this.#withSiblings(source, join, scope, allDisks);
     // Other types of source apply the rate limit to their own connections.
-    return type === "file" || type === "stdin" ? this.#throttled(whole) : whole;
+    return isLocal ? this.#throttled(whole) : whole;
   }
 
   #throttled(source: Source): Source {

@@ -17,6 +17,8 @@ import type { ServerPause } from "../http/timing/outage.ts";
 import type { Usage } from "../processor/usage.ts";
 import { registerSpeed } from "./speed-gauges.ts";
 import { registerUsage } from "./usage-metrics.ts";
+import { WAIT_METRIC, WHOLE_COPY_METRIC } from "../contract/waits.ts";
+import type { Wait } from "../waits.ts";
 
 export interface MetricsServerOptions {
   /** 0 picks a free port. */
@@ -30,8 +32,17 @@ export interface MetricsServerOptions {
   /** Called on each scrape. A clone has none. */
   readonly usage?: (() => Usage | undefined) | undefined;
   /** Called on each scrape. */
-  readonly serverPause?: (() => ServerPause | undefined) | undefined;
+  readonly delays?: (() => Delays) | undefined;
 }
+
+/** Why an import takes longer than its data would. */
+export interface Delays {
+  readonly serverPause?: ServerPause | undefined;
+  readonly wait?: Wait | undefined;
+  readonly wholeCopyCause?: string | undefined;
+}
+
+type LabelledMetric = Readonly<Record<"name" | "help" | "label", string>>;
 
 export interface MetricsServer {
   readonly port: number;
@@ -108,25 +119,38 @@ function openSockets(server: https.Server): ReadonlySet<Socket> {
 }
 
 async function makeRegistry(options: MetricsServerOptions): Promise<Registry> {
-  const { ownerUid, progress, usage, serverPause, isClone = false } = options;
+  const { ownerUid, progress, usage, delays, isClone = false } = options;
   const { Counter, Gauge, Registry, collectDefaultMetrics } = await import("prom-client");
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   if (usage !== undefined) await registerUsage(registry, usage);
-  if (serverPause !== undefined) {
-    const { name, help, label } = PAUSE_METRIC;
+  /** A gauge that has a sample only while its label has a value. */
+  const register = (
+    { name, help, label }: LabelledMetric,
+    labelValue: () => string | number | undefined,
+    value = (): number => 1,
+  ): void => {
     const gauge = new Gauge({
       name,
       help,
       labelNames: [label],
       registers: [],
       collect() {
-        const pause = serverPause();
+        const text = labelValue();
         this.reset();
-        if (pause !== undefined) this.set({ [label]: pause.status }, pause.seconds);
+        if (text !== undefined) this.set({ [label]: text }, value());
       },
     });
     registry.registerMetric(gauge);
+  };
+  if (delays !== undefined) {
+    register(
+      PAUSE_METRIC,
+      () => delays().serverPause?.status,
+      () => delays().serverPause?.seconds ?? 0,
+    );
+    register(WAIT_METRIC, () => delays().wait);
+    register(WHOLE_COPY_METRIC, () => delays().wholeCopyCause);
   }
   if (ownerUid === undefined) return registry;
   const scale = new ProgressScale();

@@ -30,7 +30,7 @@ import { fetchLabels, labelReader } from "./source/image-labels.ts";
 import { blankInto, cleansUpAfter, importInto } from "./import-image.ts";
 import type { Call } from "../api/call.ts";
 import { logProgress } from "./progress-log.ts";
-import { startMetricsServer, type MetricsServer } from "./metrics-server.ts";
+import { startMetricsServer, type Delays, type MetricsServer } from "./metrics-server.ts";
 import { workerCall } from "./source/worker-call.ts";
 import { openMountedImage } from "./source/mounted-image.ts";
 import { overlayUrls } from "./source/overlay-urls.ts";
@@ -44,6 +44,7 @@ import { writeTerminationLog } from "./termination-log.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "./volume/volume.ts";
 import { diskPath, openCopiedDisk, openWorkerTarget } from "./volume/worker-target.ts";
 import type { Worker } from "./worker.ts";
+import { WHOLE_COPY_CAUSES } from "../contract/waits.ts";
 
 export interface WorkerEnd {
   readonly exit: number;
@@ -72,7 +73,7 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
  */
 export async function serveMetrics(
   { env, paths, log, mode }: Worker,
-  run: Pick<WorkerRun, "progress"> & Partial<Pick<WorkerRun, "usage" | "serverPause">>,
+  run: Pick<WorkerRun, "progress"> & Partial<Pick<WorkerRun, "usage" | "delays">>,
   { isClone = false } = {},
 ): Promise<MetricsServer | undefined> {
   if (mode.servesMetrics?.(env) === false) return undefined;
@@ -84,7 +85,7 @@ export async function serveMetrics(
       tlsProfile: tlsProfileOf(env),
       progress: () => run.progress,
       usage: run.usage,
-      serverPause: run.serverPause,
+      delays: run.delays,
     });
   } catch (error) {
     log.error("cannot start the metrics server", error, { port: paths.metricsPort });
@@ -113,7 +114,11 @@ class WorkerRun {
 
   readonly usage = (): Usage | undefined => this.#import?.usage();
 
-  readonly serverPause = (): Call["serverPause"] => this.#call?.serverPause;
+  readonly delays = (): Delays => ({
+    serverPause: this.#call?.serverPause,
+    wait: this.#call?.wait,
+    wholeCopyCause: this.#call?.warnings.all.find(({ code }) => code in WHOLE_COPY_CAUSES)?.code,
+  });
 
   async run(): Promise<Ending> {
     const { env, paths, log, mode } = this.#worker;

@@ -2,14 +2,15 @@
  * How long a transfer waits for an unavailable server.
  */
 import { MAX_ATTEMPTS } from "./retry-delay.ts";
+import type { Wait } from "../../waits.ts";
 
 export const DEFAULT_OUTAGE_SECONDS = 300;
 
 /** A Retry-After up to this length is waited for even under a shorter limit. */
 const MIN_PAUSE_LIMIT_MS = 60_000;
 
-/** A shorter pause is not shown. */
-const MIN_SHOWN_SECONDS = 3;
+/** A shorter pause or wait is not shown. */
+export const MIN_SHOWN_SECONDS = 3;
 
 /** A wait that a server asked for with Retry-After. */
 export interface ServerPause {
@@ -29,7 +30,7 @@ export interface OutagePolicy {
    * What the import is waiting for, if the delay is not an outage: for example, another task of the VM. The progress
    * line shows it after "waiting for".
    */
-  waitingFor?: string | undefined;
+  waitingFor?: Wait | undefined;
 }
 
 export function outagePolicy(seconds?: number): OutagePolicy {
@@ -59,6 +60,17 @@ export function allPausesLimitMs(policy: OutagePolicy | undefined): number {
 export function markPause(policy: OutagePolicy, pause: ServerPause): Disposable {
   if (pause.seconds >= MIN_SHOWN_SECONDS) policy.pauses.add(pause);
   return { [Symbol.dispose]: () => void policy.pauses.delete(pause) };
+}
+
+/** Shows a wait once it has lasted a while, until the result is disposed. */
+export function markWait(policy: OutagePolicy | undefined, what: Wait): Disposable {
+  const timer = setTimeout(() => policy && (policy.waitingFor = what), MIN_SHOWN_SECONDS * 1000).unref();
+  return {
+    [Symbol.dispose]() {
+      clearTimeout(timer);
+      if (policy?.waitingFor === what) policy.waitingFor = undefined;
+    },
+  };
 }
 
 /** Counts a request as waiting until the result is disposed. */

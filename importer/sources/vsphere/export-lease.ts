@@ -18,6 +18,7 @@ import type { VmState } from "./inventory.ts";
 import { faultType, type Session } from "./session.ts";
 import { child, childCount, localizedFault, referenceOf, type Reference } from "./soap.ts";
 import type { Transport } from "./transport.ts";
+import { markWait } from "../../http/timing/outage.ts";
 
 const POLL_MS = 500;
 /** The limit on polls while the ESXi host prepares the export: five minutes in all. */
@@ -89,6 +90,7 @@ export class ExportLease {
   }
 
   async #readyInfo(signal: AbortSignal): Promise<XmlNode> {
+    using _ = markWait(this.#session.http.outage, "vSphere to prepare the export");
     for (let polls = 0; polls < MAX_POLLS; polls++) {
       const values = await this.#session.properties(this.#reference, ["state", "info", "error"], { signal });
       const state = textOf(values.get("state") ?? {});

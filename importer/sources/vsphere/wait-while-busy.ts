@@ -7,6 +7,7 @@ import { sleep } from "../../http/timing/clock.ts";
 import { retryDelayMs } from "../../http/timing/retry-delay.ts";
 import type { SessionScope } from "./session-scope.ts";
 import { faultType } from "./session.ts";
+import type { Wait } from "../../waits.ts";
 
 /** Repeats `work` while it fails as busy, until the outage timeout. @throws the last error of `work`; Interrupted */
 export async function waitWhileBusy<T>({ session, signal }: SessionScope, work: () => Promise<T>): Promise<T> {
@@ -30,7 +31,7 @@ export async function waitWhileBusy<T>({ session, signal }: SessionScope, work: 
   }
 }
 
-function awaitedAfter(error: unknown): string | undefined {
+function awaitedAfter(error: unknown): Wait | undefined {
   if (faultType(error) === "TaskInProgress") return "another task of the VM";
   return error instanceof SourceError && error.context.status === 503 ? "a busy server" : undefined;
 }

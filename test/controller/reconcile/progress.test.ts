@@ -71,6 +71,12 @@ describe("scrapeProgress", () => {
         body = `${LINE} 12.5\ndecant_worker_retry_after_seconds${line}\n`;
         assert.deepEqual(await scrapeProgress(page), { progress: "12.50%", waitingFor });
       }
+      for (const wait of ["oVirt to release the locked disk", "<b>"]) {
+        body = `${LINE} 12.5\ndecant_worker_waiting{for="${wait}"} 1\n`;
+        assert.equal((await scrapeProgress(page)).waitingFor, wait === "<b>" ? undefined : wait);
+      }
+      body = `${LINE} 12.5\ndecant_worker_whole_copy{cause="CHANGE_TRACKING_RESET"} 1\n`;
+      assert.match((await scrapeProgress(page)).speed, /^Copying the whole disk, because vSphere has reset/);
       for (const [rate, left, speed] of [
         ["12500000", "200", "12.5 MB/s, 3 min 20 s left"],
         ["0", "+Inf", "0.00 MB/s"],

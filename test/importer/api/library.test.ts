@@ -19,6 +19,7 @@ import { noise } from "../../support/builders/noise.ts";
 import { sampleBytes } from "../../support/builders/sample-images.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
+import { withRawServer } from "../../support/servers/raw-server.ts";
 
 const DISK = Buffer.concat([noise(0, 300 * 512), Buffer.alloc(2 << 20), noise(7, 512)]);
 const IMAGE = zlib.gzipSync(DISK);
@@ -163,6 +164,15 @@ describe("convert()", () => {
       }
       for (const run of [inspect, map])
         await assert.rejects(run(server.origin, { signal: AbortSignal.abort("late") }), { cause: "late" });
+    }));
+
+  it("reports a server that is slow to answer its first request", () =>
+    withRawServer({ answer: () => undefined }, async ({ origin }) => {
+      const controller = new AbortController();
+      const onProgress = ({ waitingFor }: Progress) => controller.abort(waitingFor);
+      await assert.rejects(convert(origin, "null:", { signal: controller.signal, onProgress }), {
+        cause: "the server to answer",
+      });
     }));
 
   it("says when to return if the server asks for a longer pause than it waits", () =>
