@@ -9,6 +9,8 @@ export interface Stage {
   readonly checkpoint: string;
   /** vSphere's change ID of the disk in that snapshot. */
   readonly changeId?: string | undefined;
+  /** oVirt's ID of the VM's snapshot. Records of 0.18.0 have none. */
+  readonly vmSnapshot?: string | undefined;
   /** The size of the source's disk, in bytes. */
   readonly size: number;
 }
@@ -21,10 +23,15 @@ export const NBD_TLS_FILES = { ca: "ca-cert.pem", cert: "client-cert.pem", key: 
 
 /** @param value untrusted JSON. @returns undefined if it is not a stage */
 export function knownStage(value: unknown): Stage | undefined {
-  const { checkpoint, changeId, size } = (value ?? {}) as Partial<Record<keyof Stage, unknown>>;
+  const { checkpoint, changeId, vmSnapshot, size } = (value ?? {}) as Partial<Record<keyof Stage, unknown>>;
   if (!isName(checkpoint) || typeof size !== "number" || !Number.isSafeInteger(size) || size < 0) return undefined;
-  if (changeId === undefined) return { checkpoint, size };
-  return isName(changeId) ? { checkpoint, changeId, size } : undefined;
+  if ((changeId !== undefined && !isName(changeId)) || (vmSnapshot !== undefined && !isName(vmSnapshot)))
+    return undefined;
+  return { checkpoint, ...(changeId && { changeId }), ...(vmSnapshot && { vmSnapshot }), size };
+}
+
+export function hasLaterStages({ current, final }: Readonly<Record<"current" | "final", string | undefined>>): boolean {
+  return current !== undefined && final !== "true";
 }
 
 function isName(value: unknown): value is string {

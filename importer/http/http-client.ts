@@ -57,6 +57,8 @@ export interface GetRequest {
   readonly isBulk?: boolean;
   /** Whether to retry after a transient failure. Default: yes, except for a POST, which may have taken effect. */
   readonly repeats?: boolean;
+  /** For a request that the server is known to work on for long. It overrules a shorter stall timeout. */
+  readonly minStallMs?: number;
 }
 
 export interface SendRequest extends GetRequest {
@@ -321,10 +323,8 @@ export class HttpClient {
     );
     const [reached, proxy] = [location.copy(hop), proxyFor(hop.url, this.options.proxies)];
     const number = traceRequest(request, reached, proxy);
-    const watch = new StallWatch(
-      Math.min(this.options.stallMs, request.policy === "optional" ? OPTIONAL_STALL_MS : Infinity),
-      signal,
-    );
+    const stallMs = Math.min(this.options.stallMs, request.policy === "optional" ? OPTIONAL_STALL_MS : Infinity);
+    const watch = new StallWatch(Math.max(stallMs, request.minStallMs ?? 0), signal);
     watch.start();
     try {
       const agents = hop.url.hostname === location.first.hostname ? this.#agents : this.#otherAgents;

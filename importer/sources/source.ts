@@ -8,6 +8,7 @@ import type { SourceError } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { SourceLocks } from "./source-locks.ts";
 import type { DirectReads } from "../io/direct-reads.ts";
+import type { PieceRange } from "../io/piece-queue.ts";
 
 export interface Source extends LocalCapability, HttpCapability, ContainerCapability, HypervisorCapability {
   /** Safe to show: no credentials, no query string. */
@@ -103,6 +104,10 @@ interface HypervisorCapability {
   readonly capacity?: number;
   /** vSphere's change ID of the disk, from which a later delta starts. */
   readonly changeId?: string | undefined;
+  /** oVirt's ID of the VM's snapshot that the disk is read from. */
+  readonly vmSnapshot?: string | undefined;
+  /** Set if a copy of the stream can be continued by a later process. */
+  readonly frozen?: FrozenDisk | undefined;
   /**
    * Present if the bytes are changes to the disk that the target already holds. It takes the place of the format's
    * `open`, and the holes of its image leave the target as it is.
@@ -120,6 +125,18 @@ interface HypervisorCapability {
    * anything left behind. Closing an unfinished source cancels the transfer.
    */
   finish?(succeeded: boolean): Promise<void>;
+}
+
+/** A guest's disk that cannot change while its identity stays the same, and that can be read at any offset. */
+export interface FrozenDisk {
+  readonly size: number;
+  readonly identity: readonly unknown[];
+  /** Returns the start of the range: all of it, unless the server limits its reads. @throws SourceError */
+  read(range: PieceRange): Promise<Uint8Array>;
+  /** Offsets at which the reads so far have found data other than zeros, spread over those reads. */
+  dataOffsets(): readonly number[];
+  /** Makes the source's stream report the range as zeros, without reading it. Call it before the stream is read. */
+  skip(range: PieceRange): void;
 }
 
 /** The disks of a virtual machine. All texts are safe to show. */

@@ -67,9 +67,13 @@ export function baseDiskOf(volume: Volume, paths: WorkerPaths, request: ImportRe
 }
 
 /** Undefined if the run was no stage. */
-export function finishedStage(config: WorkerConfig, { changeId }: Source, { virtualSize }: Report): Stage | undefined {
+export function finishedStage(
+  config: WorkerConfig,
+  { changeId, vmSnapshot }: Source,
+  { virtualSize }: Report,
+): Stage | undefined {
   return hasStages(config)
-    ? knownStage({ checkpoint: config.checkpoint.current, changeId, size: virtualSize })
+    ? knownStage({ checkpoint: config.checkpoint.current, changeId, vmSnapshot, size: virtualSize })
     : undefined;
 }
 

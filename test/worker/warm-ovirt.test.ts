@@ -34,7 +34,8 @@ for (const [kind, controller] of [
           const env = { ...ovirt.environment(), ...checkpoints(id, ids.at(-1), stage === 3) };
           await stages.interrupt(env, "SIGKILL");
           await stages.succeeds(env, ovirt.bytes(id));
-          assert.deepEqual(stages.last, controller === "decant" ? { checkpoint: id, size } : undefined);
+          const record = { checkpoint: id, ...(stage < 3 && { vmSnapshot: ovirt.owners.get(id) }), size };
+          assert.deepEqual(stages.last, controller === "decant" ? record : undefined);
           ids.push(id);
         }
         assert.deepEqual(
@@ -89,6 +90,49 @@ it("a delta from oVirt", { skip: skip || requireLoopDevices() }, (t) =>
 
       await t.test("is refused if the disk has grown", async () => {
         await stages.refuses(env(grown, backwards), /has 34078720 bytes, but it had 33554432 before.*"terminal":true/);
+      });
+    }),
+  ),
+);
+
+it("a migration from oVirt whose snapshots are removed", { skip }, (t) =>
+  withWarmOvirt(size, (ovirt) =>
+    withStages({ kind: "filesystem", size, controller: "decant" }, async (stages) => {
+      const env = (current: string, previous?: string) => ({
+        ...ovirt.environment(),
+        ...checkpoints(current, previous),
+      });
+      const next = () => {
+        ovirt.change();
+        return ovirt.snapshot();
+      };
+
+      await t.test("cannot have the active volume before its last stage", async () => {
+        await stages.refuses(env(ovirt.active().id), /active volume, which can only be the last stage/);
+        assert.deepEqual(ovirt.transfers, []);
+      });
+
+      const [first, second] = [next(), next()];
+      await stages.succeeds(env(first), ovirt.bytes(first));
+
+      await t.test("goes on from a record of 0.18.0", async () => {
+        stages.last = { checkpoint: first, size };
+        await stages.succeeds(env(second, first), ovirt.bytes(second));
+      });
+
+      const third = next();
+
+      await t.test("goes on if the last stage's data has moved to an older volume", async () => {
+        ovirt.removeSnapshot(first);
+        await stages.succeeds(env(third, second), ovirt.bytes(third));
+      });
+
+      await t.test("is refused if the last stage's volume has got newer data", async () => {
+        ovirt.change();
+        ovirt.removeSnapshot(third);
+        assert.equal(next(), third);
+        await stages.refuses(env(next(), third), /has other data than in the last stage.*Keep oVirt's snapshots/);
+        assert.equal(ovirt.transfers.at(-1)?.ended, "cancel");
       });
     }),
   ),

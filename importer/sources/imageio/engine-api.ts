@@ -8,7 +8,7 @@ import { HttpClient } from "../../http/http-client.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import type { Clock } from "../../http/timing/clock.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
-import { diskOfSnapshot, faultOf, parseDisk, parseTransfer, type TransferState } from "./engine-response.ts";
+import { faultOf, ownersOfSnapshot, parseDisk, parseTransfer, type TransferState } from "./engine-response.ts";
 import { EngineSession, type Login } from "./engine-session.ts";
 
 export interface EngineOptions extends Login {
@@ -23,6 +23,8 @@ export interface EngineOptions extends Login {
 export interface Subject {
   readonly kind: "disk" | "snapshot";
   readonly id: string;
+  /** The VM's snapshot whose data a disk snapshot has now. Removing a snapshot gives its volume's ID to newer data. */
+  readonly vmSnapshot?: string | undefined;
   /** `raw` is the guest's disk. `cow` is one qcow2 volume, without its backing files. */
   readonly format: "raw" | "cow";
 }
@@ -63,6 +65,10 @@ export class OvirtEngine {
     return this.#api.host;
   }
 
+  get outage(): HttpOptions["outage"] {
+    return this.#client.options.outage;
+  }
+
   get isEncrypted(): boolean {
     return this.#api.protocol === "https:";
   }
@@ -89,7 +95,8 @@ export class OvirtEngine {
     if (snapshot === undefined || snapshot === disk.imageId) return { kind: "disk", id };
     for (const domain of disk.storageDomains) {
       const { bytes } = await get("storagedomains", domain, "disksnapshots", snapshot);
-      if (diskOfSnapshot(bytes)?.toLowerCase() === id.toLowerCase()) return { kind: "snapshot", id: snapshot };
+      const { disk: owner, vmSnapshot } = ownersOfSnapshot(bytes);
+      if (owner?.toLowerCase() === id.toLowerCase()) return { kind: "snapshot", id: snapshot, vmSnapshot };
     }
     throw new SourceError("SOURCE_NOT_FOUND", `disk ${id} has no snapshot ${quoted(snapshot)}`, {
       remedy: "A checkpoint is the ID of a disk snapshot, not that of the VM's snapshot.",

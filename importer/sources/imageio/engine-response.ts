@@ -15,8 +15,8 @@ export interface TransferState {
   readonly urls: readonly string[];
 }
 
-/** A transfer ID becomes part of a URL. Real ones are UUIDs. */
-const TRANSFER_ID = /^[\w-]{1,100}$/;
+/** An ID becomes part of a URL, or of a stage's record. Real ones are UUIDs. */
+const ID = /^[\w-]{1,100}$/;
 
 /** Each costs a request. Only a template's disk is on more than one. */
 const MAX_STORAGE_DOMAINS = 16;
@@ -40,10 +40,11 @@ export function parseDisk(response: Uint8Array): Disk | undefined {
   };
 }
 
-/** The ID of the disk that a disk snapshot belongs to; undefined if the response is not a disk snapshot. */
-export function diskOfSnapshot(response: Uint8Array): string | undefined {
-  const [disk] = children(elementOf(response, "disk_snapshot") ?? {}, "disk");
-  return disk && attribute(disk, "id");
+/** The IDs of the disk and of the VM's snapshot that a disk snapshot belongs to; none if the response is no disk snapshot. */
+export function ownersOfSnapshot(response: Uint8Array): Record<"disk" | "vmSnapshot", string | undefined> {
+  const node = elementOf(response, "disk_snapshot") ?? {};
+  const [disk, vmSnapshot] = ["disk", "snapshot"].map((name) => attribute(children(node, name)[0] ?? {}, "id") ?? "");
+  return { disk, vmSnapshot: ID.test(vmSnapshot ?? "") ? vmSnapshot : undefined };
 }
 
 /** Undefined if the response is not a valid transfer. */
@@ -52,7 +53,7 @@ export function parseTransfer(response: Uint8Array): TransferState | undefined {
   if (node === undefined) return undefined;
   const id = attribute(node, "id") ?? "";
   const phase = childText(node, "phase") ?? "";
-  if (!TRANSFER_ID.test(id) || !PHASE.test(phase)) return undefined;
+  if (!ID.test(id) || !PHASE.test(phase)) return undefined;
   return { id, phase, urls: ["transfer_url", "proxy_url"].flatMap((name) => childText(node, name) ?? []) };
 }
 

@@ -17,6 +17,7 @@ import { RemoteFile } from "../../download/remote-file.ts";
 import { ResumingReader } from "../../download/resuming-reader.ts";
 import { ExtentStream } from "./extent-stream.ts";
 import { clipExtents, MAX_LIST_LENGTH, parseExtents, type DiskExtents } from "./extents.ts";
+import { markWait } from "../../http/timing/outage.ts";
 
 /** An opened disk and its stream. */
 export interface ServedDisk {
@@ -47,6 +48,9 @@ const NO_OPTIONS: readonly number[] = [204, 404, 405, 501];
 const NO_FEATURES: ServerFeatures = { extents: false, readers: 1 };
 
 const TOUCH_LENGTH = 512;
+
+/** The server sends nothing until it has mapped the whole disk. */
+const EXTENTS_MS = 60 * 60 * 1000;
 
 /** @throws SourceError; Interrupted once the client is closed */
 export async function openServedDisk(client: HttpClient, location: SourceLocation): Promise<ServedDisk> {
@@ -104,8 +108,10 @@ async function fetchFeatures(client: HttpClient, location: SourceLocation): Prom
 
 /** Undefined if the server has no extent list for this disk, or the list is too long. */
 async function fetchExtents(client: HttpClient, location: SourceLocation): Promise<DiskExtents | undefined> {
+  using _ = markWait(client.options.outage, "oVirt to list the disk's extents");
   try {
-    const list = await readDocument(client, location.below("extents"), { statuses: [200, 404] }, MAX_LIST_LENGTH);
+    const request = { statuses: [200, 404], minStallMs: EXTENTS_MS };
+    const list = await readDocument(client, location.below("extents"), request, MAX_LIST_LENGTH);
     return list.status === 404 ? undefined : parseExtents(list.bytes, location.name);
   } catch (error) {
     if (error instanceof SourceError && error.context.maxLength === MAX_LIST_LENGTH) return undefined;

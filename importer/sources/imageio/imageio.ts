@@ -8,19 +8,20 @@ import { parseUrl } from "../../../formats/helpers/url.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { DiskFormat, DiskImage, Parsing } from "../../../formats/disk-format.ts";
 import type { Download } from "../../download/download.ts";
-import { SourceError } from "../../errors.ts";
+import { SourceError, UsageError } from "../../errors.ts";
 import { HttpClient } from "../../http/http-client.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import { sleep, systemClock, type Clock } from "../../http/timing/clock.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
 import { plainText } from "../../network/redact.ts";
 import type { BaseDisk } from "../delta.ts";
-import { openVolume, requireCopied } from "./delta.ts";
+import { expectedParent, openVolume, requireCopied } from "./delta.ts";
 import { OvirtEngine } from "./engine-api.ts";
 import { openServedDisk, openServedVolume, type ServedDisk } from "./image-server.ts";
 import { ImageTransfer } from "./transfer.ts";
 import type { Source } from "../source.ts";
 import type { Warnings } from "../../warnings.ts";
+import { quoted } from "../../../formats/archives/shown-names.ts";
 
 export interface ImageioOptions {
   readonly http: HttpOptions;
@@ -33,6 +34,8 @@ export interface ImageioOptions {
   readonly snapshot?: string | undefined;
   /** If set, only the changes from this disk to `snapshot` are read. */
   readonly base?: BaseDisk | undefined;
+  /** Whether a delta may follow, which needs a snapshot as its base. */
+  readonly hasLaterStages?: boolean;
   /** Cancels opening. */
   readonly signal: AbortSignal;
   readonly warnings?: Warnings | undefined;
@@ -53,11 +56,14 @@ const ENDED_STATUSES: readonly unknown[] = [401, 403, 404, 410];
  */
 export async function openImageio(options: ImageioOptions): Promise<Source> {
   const { http, diskId, snapshot, base, signal, clock = systemClock } = options;
-  if (base) await requireCopied(base, () => openImageio({ ...options, snapshot: base.checkpoint, base: undefined }));
+  const earlier = { ...options, snapshot: base?.checkpoint, base: undefined, hasLaterStages: false };
+  if (base) await requireCopied(base, () => openImageio(earlier));
   const engine = new OvirtEngine({ ...options, clock });
   try {
     await engine.login(signal);
-    const subject = { ...(await engine.find(diskId, snapshot, signal)), format: base ? "cow" : "raw" } as const;
+    const find = (volume = snapshot): ReturnType<OvirtEngine["find"]> => engine.find(diskId, volume, signal);
+    const subject = { ...(await find()), format: base ? "cow" : "raw" } as const;
+    if (subject.kind === "disk" && options.hasLaterStages === true) throw activeVolumeError(snapshot);
     const transfer = await ImageTransfer.start(engine, subject, clock, signal);
     const name = `disk ${plainText(diskId)} of ${engine.host}`;
     const maxConnections = Math.min(MAX_CONNECTIONS, http.maxConnections ?? Infinity);
@@ -67,6 +73,9 @@ export async function openImageio(options: ImageioOptions): Promise<Source> {
     signal.addEventListener("abort", stop, { once: true });
     if (signal.aborted) stop();
     try {
+      // A snapshot may have been removed or taken until the transfer locked the disk.
+      const { kind, vmSnapshot } = snapshot === undefined ? subject : await find();
+      if (kind !== subject.kind) throw new SourceError("SOURCE_CHANGED", `the snapshots of ${name} have just changed`);
       const [direct = "", proxied] = transfer.urls;
       const disk = await open(client, locationOf(direct, engine, options, name)).catch((error: unknown) => {
         // Fall back to the engine's proxy, because a cluster can often reach the engine but not its hosts.
@@ -74,8 +83,10 @@ export async function openImageio(options: ImageioOptions): Promise<Source> {
           throw error;
         return open(client, locationOf(proxied, engine, options, name));
       });
-      const parts = { name, engine, transfer, client, disk, clock, warnings: options.warnings };
-      return base ? new DeltaSource(parts, base) : new ImageioSource(parts);
+      const parts = { name, vmSnapshot, engine, transfer, client, disk, clock, warnings: options.warnings };
+      if (base === undefined || disk.download === undefined) return new ImageioSource(parts);
+      const vmSnapshotOf = async (volume: string): Promise<string | undefined> => (await find(volume)).vmSnapshot;
+      return new DeltaSource(parts, await expectedParent(base, disk.download.file, vmSnapshotOf));
     } catch (error) {
       client.close();
       await transfer.end(false);
@@ -89,8 +100,16 @@ export async function openImageio(options: ImageioOptions): Promise<Source> {
   }
 }
 
+function activeVolumeError(id = ""): UsageError {
+  return new UsageError(`the checkpoint ${quoted(id)} is the disk's active volume, which can only be the last stage`, {
+    remedy:
+      "Take a snapshot of the VM, which keeps that ID. For the cutover, power the VM off and set finalCheckpoint.",
+  });
+}
+
 interface Parts {
   readonly name: string;
+  readonly vmSnapshot: string | undefined;
   readonly engine: OvirtEngine;
   readonly transfer: ImageTransfer;
   readonly client: HttpClient;
@@ -101,6 +120,7 @@ interface Parts {
 
 class ImageioSource implements Source {
   readonly name: string;
+  readonly vmSnapshot: string | undefined;
   readonly path = undefined;
   readonly size: number | undefined;
   readonly file = undefined;
@@ -111,6 +131,7 @@ class ImageioSource implements Source {
 
   constructor(parts: Parts) {
     this.name = parts.name;
+    this.vmSnapshot = parts.vmSnapshot;
     this.size = parts.disk.size;
     this.#parts = parts;
     void this.#keepAlive();
@@ -185,16 +206,16 @@ class DeltaSource extends ImageioSource {
   override readonly guestDisk = undefined;
   readonly format = "qcow2";
   readonly download: Download | undefined;
-  readonly #base: BaseDisk;
+  readonly #parent: string;
 
-  constructor(parts: Parts, base: BaseDisk) {
+  constructor(parts: Parts, parent: string) {
     super(parts);
     this.download = parts.disk.download;
-    this.#base = base;
+    this.#parent = parent;
   }
 
   openDelta(format: DiskFormat, hostSize: number | undefined): Parsing<DiskImage> {
-    return openVolume(format, hostSize, this.#base);
+    return openVolume(format, hostSize, this.#parent);
   }
 
   explain(error: unknown): SourceError | undefined {

@@ -7,6 +7,7 @@ import { SourceError } from "../../errors.ts";
 import { sleep, type Clock } from "../../http/timing/clock.ts";
 import type { TransferState } from "./engine-response.ts";
 import type { OvirtEngine, Subject } from "./engine-api.ts";
+import { markWait } from "../../http/timing/outage.ts";
 
 /** The poll interval while the oVirt host prepares a new transfer. */
 const INITIALIZING_MS = 1000;
@@ -66,11 +67,13 @@ async function makeTransfer(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<TransferState> {
-  for (;;) {
-    const made = await engine.createTransfer(subject);
-    if (made !== "locked") return made;
+  let made = await engine.createTransfer(subject);
+  using _ = made === "locked" ? markWait(engine.outage, "oVirt to release the locked disk") : undefined;
+  while (made === "locked") {
     await sleep(LOCKED_MS, clock, signal);
+    made = await engine.createTransfer(subject);
   }
+  return made;
 }
 
 async function readyUrls(
@@ -79,6 +82,7 @@ async function readyUrls(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
+  using _ = markWait(engine.outage, "oVirt to prepare the transfer");
   let state: TransferState | undefined = made;
   while (state?.phase === "initializing") {
     await sleep(INITIALIZING_MS, clock, signal);

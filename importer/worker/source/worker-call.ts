@@ -25,6 +25,7 @@ import { overlayUrls } from "./overlay-urls.ts";
 import { endpointOfDisk } from "./ready-file.ts";
 import type { ImportRequest } from "../request.ts";
 import { Warnings } from "../../warnings.ts";
+import { hasLaterStages } from "../../contract/stage.ts";
 
 const OUTAGE_LOG_INTERVAL_MS = 5000;
 
@@ -104,8 +105,8 @@ function namedFormat(format: string | undefined): ConvertOptions["format"] {
  */
 function logOutages(call: Call, log: Log): void {
   const check = (): void => {
-    if (call.waitingFor !== undefined) log.info("waiting", { for: call.waitingFor });
-    else if (call.isReconnecting) log.warn("the server is unavailable; retrying");
+    if (call.isReconnecting && call.serverPause === undefined) log.warn("the server is unavailable; retrying");
+    else if (call.waitingFor !== undefined) log.info("waiting", { for: call.waitingFor });
   };
   setInterval(check, OUTAGE_LOG_INTERVAL_MS).unref();
 }
@@ -145,7 +146,14 @@ function serviceOptions(
       layer: config.layer === undefined ? undefined : parseLayerSelector(config.layer),
       decoding: engine,
     },
-    imageio: { user: accessKey ?? "", password: secretKey ?? "", diskId, snapshot: checkpoint.current, base },
+    imageio: {
+      user: accessKey ?? "",
+      password: secretKey ?? "",
+      diskId,
+      snapshot: checkpoint.current,
+      base,
+      hasLaterStages: hasLaterStages(checkpoint),
+    },
     ...(mode.trustsInput && /^vi:/i.test(config.endpoint)
       ? { vsphere: { member, snapshot: checkpoint.current, thumbprint } }
       : { vddk: { uuid, backingFile, thumbprint, checkpoint, socket, appliance, base } }),

@@ -42,6 +42,10 @@ export interface WarmOvirt {
   change(): void;
   /** Freezes the active volume. @returns its ID, which is the disk snapshot's */
   snapshot(): string;
+  /** Removes the VM's snapshot as oVirt does: the volume above is merged into this one, which keeps its ID. */
+  removeSnapshot(id: string): void;
+  /** The ID of the VM's snapshot that a disk snapshot belongs to. */
+  readonly owners: ReadonlyMap<string, string>;
   /** The disk as of a disk snapshot or the active volume. */
   bytes(id: string): Buffer;
   /** The worker's variables, without checkpoints. */
@@ -84,10 +88,10 @@ class Engine implements WarmOvirt, AsyncDisposable {
   readonly ca: string;
   readonly caFile: string;
   readonly transfers: Transfer[] = [];
+  readonly owners = new Map<string, string>();
   readonly #folder: string;
   readonly #size: number;
   readonly #imageio: Imageio;
-  readonly #snapshots: string[] = [];
   #active: string = randomUUID();
   #changes = 0;
 
@@ -107,10 +111,22 @@ class Engine implements WarmOvirt, AsyncDisposable {
 
   snapshot(): string {
     const frozen = this.#active;
-    this.#snapshots.push(frozen);
+    this.owners.set(frozen, randomUUID());
     this.#active = randomUUID();
     qemuImg("create", "-f", "qcow2", "-b", frozen, "-F", "qcow2", this.active().file);
     return frozen;
+  }
+
+  removeSnapshot(id: string): void {
+    const chain = [...this.owners.keys(), this.#active];
+    const [upper, next] = chain.slice(chain.indexOf(id) + 1);
+    qemuImg("commit", path.join(this.#folder, upper));
+    if (next === undefined) {
+      this.owners.delete((this.#active = id));
+      return;
+    }
+    qemuImg("rebase", "-u", "-b", id, "-F", "qcow2", path.join(this.#folder, next));
+    this.owners.set(id, this.owners.get(upper)).delete(upper);
   }
 
   bytes(id: string): Buffer {
@@ -145,9 +161,9 @@ class Engine implements WarmOvirt, AsyncDisposable {
       const domains = `<storage_domains><storage_domain id="${DOMAIN}"/></storage_domains>`;
       return `<disk id="${DISK_ID}"><image_id>${this.#active}</image_id>${domains}</disk>`;
     }
-    for (const id of [...this.#snapshots, FOREIGN_SNAPSHOT]) {
+    for (const id of [...this.owners.keys(), FOREIGN_SNAPSHOT]) {
       if (resource === `storagedomains/${DOMAIN}/disksnapshots/${id}`)
-        return `<disk_snapshot id="${id}"><disk id="${id === FOREIGN_SNAPSHOT ? "other" : DISK_ID}"/></disk_snapshot>`;
+        return `<disk_snapshot id="${id}"><disk id="${id === FOREIGN_SNAPSHOT ? "other" : DISK_ID}"/><snapshot id="${this.owners.get(id)}"/></disk_snapshot>`;
     }
     const [collection, id, action] = resource.split("/");
     if (collection !== "imagetransfers") return undefined;

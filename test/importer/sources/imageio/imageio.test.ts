@@ -26,6 +26,7 @@ import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts
 import { requireTools } from "../../../support/tools.ts";
 import { requireHoles } from "../../../support/system/capabilities.ts";
 import { Warnings } from "../../../../importer/warnings.ts";
+import { outagePolicy } from "../../../../importer/http/timing/outage.ts";
 
 const DISK = baseDisk(2 * 1024 * 1024);
 const KEEP_ALIVE_MS = 30_000;
@@ -216,6 +217,28 @@ describe("source: imageio", () => {
       assert.deepEqual(clock.delays.slice(0, 4), [15_000, 15_000, 1000, 1000]);
       assert.ok((await readAll(source.stream())).equals(DISK));
       assert.equal(calls(stub, /^POST .*imagetransfers$/).length, 3);
+    });
+  });
+
+  it("says what it waits for, and gives the list of extents longer than the stall timeout", async ({ mock }) => {
+    const [outage, waits] = [outagePolicy(), new Set()];
+    let isOpen = false;
+    const fault = ({ what }: Call) => {
+      if (isOpen) return undefined;
+      mock.timers.tick(what.endsWith("/extents") ? 59 * 60_000 : 3000);
+      waits.add(outage.waitingFor);
+      return undefined;
+    };
+    await withEngine({ lockedTimes: 1, phases: ["initializing", "transferring"], fault }, async ({ stub, open }) => {
+      mock.timers.enable({ apis: ["setTimeout"] });
+      await open({ http: { ...defaultHttpOptions, outage } }).finally(() => mock.timers.reset());
+      isOpen = true;
+      assert.deepEqual([...waits].filter(Boolean), [
+        "oVirt to release the locked disk",
+        "oVirt to prepare the transfer",
+        "oVirt to list the disk's extents",
+      ]);
+      assert.deepEqual([outage.waitingFor, calls(stub, /extents/).length], [undefined, 1]);
     });
   });
 
