@@ -17,6 +17,8 @@ export const WARNING_CODES = {
   ARCHIVE_NOTE: "disk-warning",
   ARCHIVE_UNTERMINATED: "refusal",
   CERTIFICATES_LEFT_OUT: "warning",
+  CHANGE_TRACKING_OFF: "warning",
+  CHANGE_TRACKING_RESET: "warning",
   CREDENTIALS_UNAVAILABLE: "warning",
   DIGEST_NOT_OF_TARGET: "warning",
   DISK_GROWN: "note",

@@ -235,6 +235,7 @@ function transferPrefix(code: ErrorCode, site: FailureSite): string {
     return `${DIRECTORY}unable to untar files from endpoint: ${isOfImage(code) ? "exit status 2: " : ""}`;
   }
   if (code === "SOURCE_CHECKSUM") return SCRATCH;
+  if (isOfSource(code) && site.source === "vddk") return TARGET_FILE;
   if (isOfSource(code))
     return site.source === "registry" ? connectPrefix(code, site) : `${SCRATCH}failed to pull image: `;
   return site.stage === "Transfer" && !isOfImage(code) ? TARGET_FILE : CONVERT;

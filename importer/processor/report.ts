@@ -24,7 +24,7 @@ export interface Report {
   /** Bytes taken from the source. */
   readonly bytesRead: number;
   readonly bytesWritten: number;
-  /** Bytes of the disk that read as zeros and were not written. */
+  /** Bytes of the disk that read as zeros and were not written. Of a delta, only those that it has zeroed. */
   readonly bytesZeroed: number;
   /** Bytes that went through a spill file. */
   readonly spilledBytes: number;
@@ -56,7 +56,10 @@ export function reportOf(context: Context<AnyTarget>, completion: Completion, ph
     ...completion,
     ...sourceVersionOf(context.source, context.options.checksum),
     bytesRead: usage.bytesRead,
-    bytesZeroed: Math.max(0, virtualSize - bytesWritten - resumedBytes),
+    bytesZeroed:
+      context.source.openDelta !== undefined && holdsDisk(target)
+        ? target.zeros.clearedBytes
+        : Math.max(0, virtualSize - bytesWritten - resumedBytes),
     resumes: meter.resumes,
     phases,
     usage,

@@ -18,15 +18,17 @@ import { startPool } from "./start-pool.ts";
 import type { Context, Input, Writing, StateOf } from "./state.ts";
 import { changeCheck } from "./steps/complete.ts";
 import { canReadBack } from "./same-disk.ts";
+import type { Put } from "../targets/writer/writer-handle.ts";
 
 export async function startWriting(context: Context, state: StateOf<"stream" | "random-access">): Promise<Writing> {
   const { source, target, options, role, activities, meter } = context;
   const isOverlay = role.overlay !== undefined || source.openDelta !== undefined;
   const stop = new AbortController();
   const signal = AbortSignal.any([context.signal, stop.signal]);
-  const { image, unwrapped } = state.input;
-  const { virtualSize } = image;
-  if (virtualSize === undefined) checkStatedSize(context, state.input);
+  const { image, unwrapped, frozenCopy } = state.input;
+  // A target can be resumed only if it began with its size.
+  const { virtualSize = frozenCopy?.size } = image;
+  if (image.virtualSize === undefined) checkStatedSize(context, state.input);
   const leastSize = virtualSize ?? leastSizeOfStream(context, state.input);
   const key = state.outcome === "stream" ? undefined : target.checkpoints && resumeKey(source, image, unwrapped.head);
   const store = key === undefined ? undefined : target.checkpoints;
@@ -49,15 +51,17 @@ export async function startWriting(context: Context, state: StateOf<"stream" | "
   await meter.timeTarget("zero", () => target.zeros.expect(finalSize ?? leastSize, signal));
   // A scan does not report holes, so treat the whole disk as a hole until its data is reported. Raw streams have
   // neither holes nor a known size.
-  if (!isOverlay && state.outcome === "stream") target.zeros.add(0, virtualSize ?? 0);
+  if (!isOverlay && state.outcome === "stream") target.zeros.add(0, image.virtualSize ?? 0);
   throwIfInterrupted(signal);
   const head = target.keepsData ? undefined : new Uint8Array(new SharedArrayBuffer(VOLUME_PROBE_LENGTH));
   const needsUuid = target.format?.hasUuid === true && !isOverlay && role.followedBy !== "overlay";
   const contentSums = sums ?? (needsUuid ? new DiskSums() : undefined);
   const file = state.outcome === "random-access" ? state.file : undefined;
   const jobs = { file, isAscending: isAscending(context, state), sums: contentSums?.shared, head, signal };
-  const pool = meter.countJobs(startPool(context, { ...jobs, skipsZeros: target.zeros.startsZeroed }));
-  const outlet = { ...diskOutlet(target, pool, signal), ledger };
+  const put: Put | undefined = frozenCopy && ((pieces) => target.writer.put(frozenCopy.withoutKept(pieces)));
+  const pool = meter.countJobs(startPool(context, { ...jobs, skipsZeros: target.zeros.startsZeroed }, put));
+  const plain = { ...diskOutlet(target, pool, signal), ledger };
+  const outlet = frozenCopy?.saving(plain, signal, context.fail) ?? plain;
   // Stop reading and zeroing first, since the pool may have to wait for the target's thread.
   activities.use({ close: () => stop.abort() });
   return { signal, outlet: isOverlay ? { ...outlet, hole: () => undefined } : outlet, sums, contentSums, head };

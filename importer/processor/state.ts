@@ -18,6 +18,7 @@ import type { Meter } from "./meter.ts";
 import type { Role } from "./role.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Warnings } from "../warnings.ts";
+import type { FrozenCopy } from "../resume/frozen-copy.ts";
 
 /** The values that stay fixed for a whole run. */
 export interface Context<T extends BaseTarget = Target> {
@@ -58,6 +59,8 @@ export interface ImageFile {
 }
 
 export interface ImageInput extends Input {
+  /** Set if the source is a frozen disk whose copy saves its progress. */
+  readonly frozenCopy?: FrozenCopy | undefined;
   readonly image: DiskImage;
   readonly layout: LayoutCheck;
   /**

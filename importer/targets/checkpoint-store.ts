@@ -36,6 +36,7 @@ const WORTH_READING = { always: 4 * GIB, perJob: 16 * MIB };
 
 const fdatasync = promisify(fs.fdatasync);
 
+/** resume/frozen-copy.ts counts MiB as `jobs`, and lists the offsets of its samples in `plan`. */
 export interface Checkpoint {
   /** The format version, if the checkpoint was read from a file. */
   readonly version?: number;
@@ -85,6 +86,7 @@ export class CheckpointStore {
   #stored: Stored | undefined;
   #source: string | undefined;
   #stamp: string | undefined;
+  #isRestored = false;
   #isClosed = false;
 
   constructor(file: string, target: CheckpointedTarget) {
@@ -106,9 +108,9 @@ export class CheckpointStore {
     return this.#source !== undefined;
   }
 
-  /** Whether the stored checkpoint matches the source, so that the data on the target belongs to this import. */
+  /** Whether this run continues from a checkpoint that matches the source, so that the target has an earlier run's data. */
   get isRestored(): boolean {
-    return this.isInUse && this.#stored?.source === this.#source;
+    return this.#isRestored;
   }
 
   /**
@@ -121,11 +123,17 @@ export class CheckpointStore {
     const stored = this.#stored;
     if (stored?.source !== undefined && sources.includes(stored.source)) stored.source = this.#source;
     if (stored && version?.matches(stored.stamp, stored.savedMs) === false) stored.source = undefined;
+    this.#isRestored = this.isInUse && stored?.source === this.#source;
     this.#stamp = (this.isRestored ? stored?.stamp : undefined) ?? version?.stamp;
     if (!this.isRestored) return undefined;
     // The data is read back and checked. After a failed writeback, cached pages hold what the storage never got.
     loadKernel()?.dropCleanPages(this.#target.fd);
     return this.#stored;
+  }
+
+  /** Treats the restored checkpoint as one of another source, so that the target's `begin` discards it. */
+  forget(): void {
+    this.#isRestored = false;
   }
 
   /** Syncs the target, then records the checkpoint. Calls must not overlap. @throws TargetError if the sync fails */
@@ -155,6 +163,7 @@ export class CheckpointStore {
   /** Removes the checkpoint durably. @throws errors of node:fs */
   discard(): void {
     this.#stored = undefined;
+    this.#isRestored = false;
     if (this.#isOwn) removeCheckpoint(this.#file);
   }
 

@@ -45,7 +45,7 @@ export class ZeroRanges {
   readonly #deferred = new RangeSet();
   /** Ranges that the next `sync` will clear. */
   readonly #due = new RangeSet();
-  /** Ranges that `ahead` zeroed before the image's data was written. */
+  /** Ranges that need no clearing: `ahead` zeroed them before the image's data was written, or they are kept. */
   readonly #zeroed = new RangeSet();
   #isOverlay = false;
   #isClosed = false;
@@ -60,6 +60,8 @@ export class ZeroRanges {
   writtenBytes = 0;
   /** Bytes that the kernel filled with zeros for the current image. */
   filledBytes = 0;
+  /** Bytes that became zeros for the current image without a write of this process. */
+  clearedBytes = 0;
 
   constructor(zeroing: Zeroing) {
     this.#zeroing = zeroing;
@@ -112,6 +114,11 @@ export class ZeroRanges {
     for (const gap of known.gaps(offset, offset + length)) ranges.add(...gap);
   }
 
+  /** Excludes a range that an earlier run has finished from all zeroing. */
+  keep(range: Range): void {
+    this.#zeroed.add(...range);
+  }
+
   /** Cancels the deferred zeroing of a range. Called before data is written to it. */
   remove(offset: number, length: number): void {
     this.#zeroing.onData?.(offset + length);
@@ -156,7 +163,7 @@ export class ZeroRanges {
   /** Called instead of the target's `begin` for an overlay. From now on, zeros may have to overwrite existing data. */
   beginOverlay(): void {
     this.#isOverlay = true;
-    this.#expectedSize = this.writtenBytes = this.filledBytes = 0;
+    this.#expectedSize = this.writtenBytes = this.filledBytes = this.clearedBytes = 0;
   }
 
   /** Stops any zeroing at its next step. The target calls this before it closes its descriptor. */
@@ -177,6 +184,7 @@ export class ZeroRanges {
     this.#clearingBytes += how === "undone" ? bytes : -bytes;
     if (how !== "undone" && this.#isSlow) this.#slowBytes += bytes;
     if (how === "written") this.writtenBytes += bytes;
+    else this.clearedBytes += how === "undone" ? -bytes : bytes;
     if (how === "filled") this.filledBytes += bytes;
   }
 

@@ -9,7 +9,7 @@ import { countOf } from "../support/drivers/vsphere-import.ts";
 import { goProgram } from "../support/servers/go-programs.ts";
 import { runCommands } from "../support/servers/guest-disk.ts";
 import { withRelay } from "../support/servers/tcp-relay.ts";
-import { on } from "../support/servers/vsphere-faults.ts";
+import { answer, on } from "../support/servers/vsphere-faults.ts";
 import { forward, rewrite } from "../support/servers/vsphere.ts";
 import {
   changeIdOf,
@@ -20,6 +20,7 @@ import {
   type WarmVm,
 } from "../support/servers/warm-vmware.ts";
 import { requirePtrace } from "../support/tools.ts";
+import { MAX_ATTEMPTS } from "../../importer/http/timing/retry-delay.ts";
 
 const simulator = await goProgram("vsphere-simulator");
 const skip = simulator.skip || requireWarmVmware();
@@ -58,10 +59,12 @@ it("a stage that does not fit says to create the DataVolume again, instead of ed
 it("a delta from VMware under decant's controller", { skip }, (t) =>
   withVm("decant", async (vm, stages) => {
     const { vsphere, disks } = vm;
+    // The same boot loader on two disks.
+    for (const { file } of disks.slice(0, 2)) runCommands(file, ["write -P 5 512K 64K"]);
     const first = await vm.snapshot();
     await stages.succeeds({ ...vm.environment(), ...checkpoints(first.id) }, disks[0]!.bytes());
     // Only the first and the last of the simulator's answers have changes.
-    runCommands(disks[0]!.file, ["write -P 1 64K 4K", "discard 128K 1M", "write -z 1536K 4K", `write -P 2 15M 64K`]);
+    runCommands(disks[0]!.file, ["write -P 1 64K 4K", "discard 576K 576K", "write -z 1536K 4K", `write -P 2 15M 64K`]);
     const second = await vm.snapshot();
     const delta = { ...vm.environment(), ...checkpoints(second.id, first.changeIds[0]) };
     const lastStage = (changes: object): Env => ({ DECANT_LAST_STAGE: JSON.stringify({ ...stages.last, ...changes }) });
@@ -80,9 +83,9 @@ it("a delta from VMware under decant's controller", { skip }, (t) =>
       ["reaches another disk of its size", atPort(disks[1]!.port), /hold different disks.*SOURCE_CHANGED/],
       ["reaches a disk of another size", atPort(disks[2]!.port), /has 8388608 bytes, but the disk.*SOURCE_CHANGED/],
       [
-        "has a void change ID",
-        { ...lastStage({ changeId: changeIdOf(9, 1) }), ...checkpoints(second.id, first.id) },
-        /been reset.* again, with an empty previous checkpoint/,
+        "has a change ID that vSphere does not know",
+        { ...lastStage({ changeId: changeIdOf(0, 9) }), ...checkpoints(second.id, first.id) },
+        /may be wrong.* again, with an empty previous checkpoint/,
       ],
     ] as const) {
       await t.test(
@@ -120,8 +123,42 @@ it("a delta from VMware under decant's controller", { skip }, (t) =>
     await t.test("may have no changes", async () => {
       const { id } = await vm.snapshot();
       const { log } = await stages.succeeds({ ...delta, ...checkpoints(id, second.changeIds[0]) }, disks[0]!.bytes());
-      assert.match(log, /"bytesRead":0,"bytesWritten":0/);
+      assert.match(log, /"bytesRead":0,"bytesWritten":0,"bytesZeroed":0,/);
     });
+
+    await t.test(
+      "covers the whole disk after a reset of change tracking, unless the export is another disk",
+      async () => {
+        runCommands(disks[0]!.file, ["write -P 3 2M 1M", "discard 4M 1M"]);
+        vm.resetTracking();
+        const { id, changeIds } = await vm.snapshot({ disk: { changes: [] } });
+        const env = { ...delta, ...checkpoints(id, stages.last?.changeId) };
+        await stages.refuses({ ...env, ...atPort(disks[1]!.port) }, /share no data.*SOURCE_CHANGED/);
+        await stages.refuses({ ...env, ...lastStage({ size: size - MIB }) }, terminal("but it had"));
+        const { log } = await stages.succeeds(env, disks[0]!.bytes());
+        assert.match(log, /CHANGE_TRACKING_RESET/);
+        assert.equal(stages.last?.changeId, changeIds[0]);
+      },
+    );
+
+    await t.test(
+      "is copied from the base if VSS has written the snapshot's file, and the VM runs beside it",
+      async () => {
+        const parents = ["vm/disk0.vmdk"];
+        const envOf = ({ id }) => ({ ...delta, ...checkpoints(id, stages.last?.changeId) });
+        const firstDisk = { file: "vm/disk0-000001.vmdk", parents };
+        const quiesced = await vm.snapshot({ firstDisk });
+        vsphere.intercept = (exchange) =>
+          /<obj type="VirtualMachine">/.test(exchange.body)
+            ? rewrite(exchange, (body) => body.replace("disk0-000001", "disk0-000002"))
+            : undefined;
+        await stages.succeeds(envOf(quiesced), disks[0]!.bytes());
+        const left = await vm.snapshot({ firstDisk });
+        await vm.snapshot({ firstDisk, keepsEarlier: true });
+        await stages.refuses(envOf(left), /latest data in this snapshot is in .*SOURCE_IN_USE/);
+        vsphere.intercept = undefined;
+      },
+    );
 
     await t.test("is refused if the snapshot's disk has a parent, since the export is stale", async () => {
       const { id } = await vm.snapshot({ disk: { file: "vm/disk0-000001.vmdk", parents: ["vm/disk0.vmdk"] } });
@@ -152,10 +189,10 @@ it("a stage from VMware under CDI", { skip }, (t) =>
     });
 
     await t.test("says to create the DataVolume again, since CDI ignores an edited checkpoint", async () => {
-      const env = { ...delta, ...checkpoints(second.id, changeIdOf(9, 1)) };
+      const env = { ...delta, ...checkpoints(second.id, changeIdOf(0, 9)) };
       await stages.refuses(
         env,
-        /been reset.*create the DataVolume again with only.*stayed off.*finalCheckpoint to true/,
+        /may be wrong.*create the DataVolume again with only.*stayed off.*finalCheckpoint to true/,
       );
     });
 
@@ -189,12 +226,37 @@ it("a whole disk from a copy appliance", { skip }, (t) =>
   withVm("decant", async (vm, stages) => {
     const { vsphere, disks } = vm;
 
-    await t.test("is refused at once as a first stage without an appliance or changed block tracking", async () => {
+    await t.test("is refused at once as a first stage without an appliance, and needs no change tracking", async () => {
       const { id } = await vm.snapshot({ disk: { changeId: "" } });
       const env = { ...vm.environment(), ...checkpoints(id) };
       await stages.refuses({ ...env, IMPORTER_VDDK_NBD_CONNECTION: "" }, terminal("feature_copy_appliance"));
       assert.equal(vsphere.exchanges.length, 0);
-      await stages.refuses(env, terminal("Enable changed block tracking"));
+      const { log } = await stages.succeeds(env, disks[0]!.bytes());
+      assert.match(log, /CHANGE_TRACKING_OFF/);
+      vm.change();
+      const next = await vm.snapshot({ disk: { changeId: "", changes: [] } });
+      await stages.succeeds({ ...env, ...checkpoints(next.id, id) }, disks[0]!.bytes());
+    });
+
+    await t.test("outlasts a vCenter that is away after the last byte", async () => {
+      const worker = stages.start({ ...vm.environment(), ...checkpoints((await vm.snapshot()).id) });
+      let refusals = 0;
+      const away = answer(503, "", { "retry-after": "0" });
+      vsphere.intercept = (exchange) =>
+        worker.log().includes('"Transfer"') && refusals++ < MAX_ATTEMPTS ? away(exchange) : undefined;
+      assert.match((await worker.ended).message, /Import Complete/);
+      assert.ok(refusals > MAX_ATTEMPTS);
+      vsphere.intercept = undefined;
+      fs.rmSync(stages.disk);
+    });
+
+    await t.test("reads certificates that an editor has saved as UTF-16", async () => {
+      const folder = fs.mkdtempSync(`${stages.place.folder}/certs`);
+      for (const [name, pem] of Object.entries(vm.pems))
+        fs.writeFileSync(`${folder}/${name}`, `\ufeff${pem.replaceAll("\n", "\r\n")}`, "utf16le");
+      const env = { ...vm.environment(), ...checkpoints((await vm.snapshot()).id), DECANT_NBD_CERT_DIR: folder };
+      await stages.succeeds(env, disks[0]!.bytes());
+      fs.rmSync(stages.disk);
     });
 
     await t.test("is refused without a snapshot while its VM runs", async () => {
@@ -211,7 +273,7 @@ it("a whole disk from a copy appliance", { skip }, (t) =>
     await t.test("is not resumed from another disk, or before anything could be compared", async () => {
       await cutOff([own, equal], (env) => stages.refuses(env, /serves another disk .*: the data at \d+ differs/));
       await cutOff([own, smaller], (env) => stages.refuses(env, /serves another disk .*: it has 8388608 bytes/));
-      await cutOff([own, equal], (env) => stages.refuses(env, /SOURCE_TRUNCATED/), [MIB / 2]);
+      await cutOff([own, equal], (env) => stages.refuses(env, /SOURCE_TRUNCATED/), [MIB / 32]);
     });
 
     await t.test("is resumed after an outage, and is no stage without a checkpoint", async () => {

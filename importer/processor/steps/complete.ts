@@ -30,7 +30,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   const ofSource = await checkSource(source, input.checksummed, input.unwrapped.wrappers, check);
   refuseCutDownload(context, input.unwrapped);
   const totals = { ...writing.outlet.pool.counters };
-  const resumedBytes = writing.outlet.ledger?.skippedBytes ?? 0;
+  const resumedBytes = writing.outlet.ledger?.skippedBytes ?? input.frozenCopy?.keptBytes ?? 0;
   context.warnings.add(...sourceNotes(source, resumedBytes));
   context.warnings
     .scope()

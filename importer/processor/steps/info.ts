@@ -23,7 +23,8 @@ import type { UnwrapOptions } from "../../unwrap/unwrap.ts";
 import type { After, Context, ImageInput, Input } from "../state.ts";
 import { unwrapSource } from "../../sources/unwrap-source.ts";
 import { trace } from "../../system/trace.ts";
-import type { BaseTarget } from "../../targets/target.ts";
+import { isBare, type BaseTarget } from "../../targets/target.ts";
+import { FrozenCopy } from "../../resume/frozen-copy.ts";
 
 /** A stream is buffered in slots of 1 MiB. More slots cost memory and were no faster. */
 const SLOTS = 14;
@@ -33,6 +34,7 @@ export async function info(context: Context): Promise<After<"Info">> {
   const unwrapping = unwrapOptions(context);
   const lateManifests: LateManifest[] = [];
   const onLateManifest = canReadBack(context) ? (late: LateManifest) => void lateManifests.push(late) : undefined;
+  const frozenCopy = await openFrozenCopy(context);
   const opened = await openInput(context, { ...unwrapping, onLateManifest });
   const { unwrapped } = opened;
   const secondReading = await openSecondReading(context, unwrapped, unwrapping);
@@ -42,7 +44,7 @@ export async function info(context: Context): Promise<After<"Info">> {
     const layout = new LayoutCheck(context.source, unwrapped, options.decoders, role.overlay !== undefined);
     await layout.run();
     options.warnings.check(options);
-    return { ...opened, image, layout, secondReading, lateManifests };
+    return { ...opened, image, layout, secondReading, lateManifests, frozenCopy };
   };
   const { file, stream, format } = unwrapped;
   trace(
@@ -64,6 +66,13 @@ export async function info(context: Context): Promise<After<"Info">> {
     ),
   );
   return { outcome: "stream", input: await inputOf(await copier.drive(opening)), copier };
+}
+
+/** Undefined if the copy cannot be resumed. A checksum and verification need all of the source's bytes. */
+async function openFrozenCopy({ source, target, options, role }: Context): Promise<FrozenCopy | undefined> {
+  const needsAll = options.verify || options.checksum !== undefined || role.sums !== undefined;
+  if (source.frozen === undefined || target.checkpoints === undefined || !isBare(target) || needsAll) return undefined;
+  return await FrozenCopy.open(source.frozen, target, target.checkpoints);
 }
 
 /**

@@ -22,6 +22,7 @@ export async function transfer(context: Context, state: Before<"Transfer">): Pro
   context.meter.reach(input.image.virtualSize ?? 0);
   if (result === "spilled") return { outcome: "spilled", input, writing, copier };
   const virtualSize = await copier.finish();
+  await input.frozenCopy?.finish();
   await input.layout.run();
   return { outcome: "on-target", input, writing, virtualSize, spilledBytes: copier.spilledBytes };
 }

@@ -43,6 +43,7 @@ export class NbdStream implements ByteStream {
   /** The zeros that were delivered, and those that `#survey` has found. */
   readonly #zeros = { passed: 0, found: 0 };
   #isSurveyed = false;
+  #skipped: PieceRange | undefined;
 
   /** @param readLength the longest read, unless the server's limit is lower */
   constructor(client: NbdExport, readLength: number, range: PieceRange = { start: 0, end: client.size }) {
@@ -72,6 +73,11 @@ export class NbdStream implements ByteStream {
     if (run.isZero) this.#zeros.passed += count;
     if (this.#at === run.end) this.#atRun += 1;
     return run.isZero ? -count : count;
+  }
+
+  /** Reports a range of whole blocks as zeros. Call it before the first read. */
+  skip(range: PieceRange): void {
+    this.#skipped = range;
   }
 
   /** Does not close the client, which belongs to the caller. */
@@ -104,16 +110,21 @@ export class NbdStream implements ByteStream {
 
   /** Fetches the next block status. If the server provides none, the whole range counts as data. */
   async #learn(): Promise<void> {
-    const until = Math.min(this.#end, this.#at + STATUS_LENGTH);
+    const skipped = this.#skipped;
+    const limit = skipped !== undefined && this.#at < skipped.start ? skipped.start : this.#end;
+    const until = Math.min(limit, this.#at + STATUS_LENGTH);
     const { blockSize } = this.#client;
-    const status = await this.#client.blockStatus(this.#at, until - this.#at);
+    const status =
+      this.#at === skipped?.start
+        ? [{ length: skipped.end - skipped.start, isZero: true }]
+        : await this.#client.blockStatus(this.#at, until - this.#at);
     this.#runs = [];
     this.#atRun = this.#askedRun = 0;
     let [reported, end] = [this.#at, this.#at];
     for (const { length, isZero } of status ?? []) {
       reported += length;
       // Extents need not be aligned to the block size, but requests must be. A block with any data is read whole.
-      const edge = Math.min(this.#end, (isZero && reported < this.#end ? alignDown : alignUp)(reported, blockSize));
+      const edge = Math.min(limit, (isZero && reported < this.#end ? alignDown : alignUp)(reported, blockSize));
       if (edge > end) this.#runs.push({ end: (end = edge), isZero });
     }
     if (this.#runs.length > 0) return;

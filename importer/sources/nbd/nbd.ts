@@ -26,6 +26,10 @@ export interface NbdOptions {
   readonly format?: DiskFormat["name"] | undefined;
 }
 
+export interface NbdSource extends Source {
+  stream(): NbdStream;
+}
+
 const READ_LENGTH = 1024 * 1024;
 
 /** @throws UsageError, SourceError, FormatError, Interrupted */
@@ -48,7 +52,7 @@ export async function openNbd(uri: string, { http, signal, format }: NbdOptions)
 }
 
 /** Closing the source closes the client. @param surveys see `NbdStream.progress` */
-export function nbdSource(name: string, client: NbdExport, readLength: number, surveys = false): Source {
+export function nbdSource(name: string, client: NbdExport, readLength: number, surveys = false): NbdSource {
   const stream = new NbdStream(client, readLength);
   return {
     name,

@@ -59,6 +59,11 @@ export class ResumingExport implements NbdExport {
     return this.#request((client) => client.blockStatus(offset, length));
   }
 
+  /** Where the samples lie. */
+  get dataOffsets(): number[] {
+    return this.#samples.map(({ offset }) => offset);
+  }
+
   close(): void {
     this.#closing.abort();
     this.#client.close();

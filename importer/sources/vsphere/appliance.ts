@@ -14,7 +14,7 @@ import { asError, SourceError, UsageError } from "../../errors.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import { systemClock } from "../../http/timing/clock.ts";
 import { reasonOf } from "../../network/redact.ts";
-import { serverTlsOptions } from "../../network/tls-trust.ts";
+import { readOwnCertificates, serverTlsOptions } from "../../network/tls-trust.ts";
 import type { BaseDisk } from "../delta.ts";
 import { NbdClient, type NbdExport } from "../nbd/nbd-client.ts";
 import { nbdSource } from "../nbd/nbd.ts";
@@ -22,10 +22,18 @@ import { RangesStream } from "../nbd/ranges-stream.ts";
 import { ResumingExport } from "../nbd/resuming-export.ts";
 import { parseNbdUri } from "../nbd/uri.ts";
 import type { WireTls } from "../nbd/wire.ts";
-import { requireSameBase } from "./base-check.ts";
+import { requireRelated, requireSameBase } from "./base-check.ts";
 import { queryChanges } from "./changed-areas.ts";
 import type { ChosenDisk, OpenTransport } from "./choose-transport.ts";
 import type { Transport } from "./transport.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
+import { decodeText } from "../../../formats/helpers/text.ts";
+import { WHOLE_COPY_CAUSES } from "../../contract/waits.ts";
+import type { PieceRange } from "../../io/piece-queue.ts";
+import { NbdStream } from "../nbd/nbd-stream.ts";
+import type { FrozenDisk } from "../source.ts";
+import { isSameDisk, type VirtualDisk } from "./disks.ts";
+import { revisionOf, type VmState } from "./inventory.ts";
 
 export interface ApplianceOptions {
   readonly http: HttpOptions;
@@ -71,52 +79,89 @@ export function applianceTransport(options: ApplianceOptions): (chosen: ChosenDi
     }
     // The scope waits for this function, so a cancellation must end its reads.
     unused.use(addAbortListener(scope.signal, () => client.close()));
-    const transport = base ? await openChanges(client, chosen, base) : nbdSource(name, client, READ_LENGTH, true);
+    const transport = base ? await openChanges(client, chosen, base) : openWhole(client, chosen, options);
     unused.move();
     return { transport: { ...transport, resumes: () => client.resumes }, how: `NBD export ${name}` };
   };
 }
 
+function openWhole(client: ResumingExport, chosen: ChosenDisk, { uri, isLastStage }: ApplianceOptions): Transport {
+  const { state, disk, name } = chosen;
+  if (!isLastStage && disk.changeId === undefined) warnOfWholeCopy(chosen, "CHANGE_TRACKING_OFF");
+  const source = nbdSource(client.name, client, READ_LENGTH, true);
+  // Without either, nothing is certain to show that the VM has run between two workers.
+  if (state.snapshot === undefined && disk.changeId === undefined) return source;
+  const frozen: FrozenDisk = {
+    size: client.size,
+    identity: [name, state.vm.reference.id, revisionOf(state), disk.changeId, uri],
+    read: ({ start, end }) => client.read(start, Math.min(end - start, client.maxReadLength)),
+    dataOffsets: () => client.dataOffsets,
+    skip: (range) => source.stream().skip(range),
+  };
+  return { ...source, frozen };
+}
+
 async function openChanges(client: NbdExport, chosen: ChosenDisk, base: BaseDisk): Promise<Transport> {
   const changed = await queryChanges(chosen, base, client.blockSize);
+  if (typeof changed === "string") {
+    await requireRelated(client, base);
+    warnOfWholeCopy(chosen, changed);
+    return deltaOf(client, client.size, () => [{ start: 0, end: client.size }], new NbdStream(client, READ_LENGTH));
+  }
   await requireSameBase(client, changed, base);
-  const stream = new RangesStream(client, changed.ranges());
+  return deltaOf(client, changed.length, () => changed.ranges(), new RangesStream(client, changed.ranges()));
+}
+
+function warnOfWholeCopy({ scope }: ChosenDisk, code: keyof typeof WHOLE_COPY_CAUSES): void {
+  scope.warnings.push({ code, message: `the whole disk is copied, because ${WHOLE_COPY_CAUSES[code]}` });
+}
+
+/** @param stream has the ranges one after the other, `size` bytes in all */
+function deltaOf(client: NbdExport, size: number, ranges: () => Iterable<PieceRange>, stream: ByteStream): Transport {
   return {
-    size: changed.length,
+    size,
     guestDisk: "plain",
     // oxlint-disable-next-line require-yield -- the ranges are known without reading
     *openDelta() {
-      return packedRanges(client.size, changed.ranges());
+      return packedRanges(client.size, ranges());
     },
     stream: () => stream,
     close() {
-      stream.close();
+      void stream.close();
       client.close();
     },
   };
 }
 
-function requireServable({ state, disk }: ChosenDisk, { backingFile, isLastStage }: ApplianceOptions): void {
-  if (disk.parents.length > 0 && disk.file !== backingFile) {
-    const where = state.snapshot === undefined ? "" : " in this snapshot";
-    const message = `the copy appliance serves ${quoted(backingFile)}, but the disk's latest data${where} is in ${quoted(disk.file)}`;
-    throw new SourceError("SOURCE_IN_USE", message, {
-      remedy: "Remove the VM's earlier snapshots, and let vSphere consolidate its disks.",
-    });
-  }
-  if (!isLastStage && disk.changeId === undefined) {
-    throw new UsageError(`the snapshot has no change ID for the disk ${quoted(disk.file)}, so no delta could follow`, {
-      remedy: "Enable changed block tracking for the VM and its disks, and take a new snapshot.",
-    });
-  }
+function requireServable({ state, disk }: ChosenDisk, { backingFile }: ApplianceOptions): void {
+  if (disk.parents.length === 0 || disk.file === backingFile || isSideBranch(state, disk, backingFile)) return;
+  const where = state.snapshot === undefined ? "" : " in this snapshot";
+  const message = `the copy appliance serves ${quoted(backingFile)}, but the disk's latest data${where} is in ${quoted(disk.file)}`;
+  throw new SourceError("SOURCE_IN_USE", message, {
+    remedy: "Remove the VM's earlier snapshots, and let vSphere consolidate its disks.",
+  });
+}
+
+/**
+ * Quiescing a Windows Server makes two deltas of the base: the snapshot names one that only VSS has written, and the VM
+ * runs on in the other. The guest never sees VSS's, so the base is the right data.
+ */
+function isSideBranch({ vm, snapshot }: VmState, disk: VirtualDisk, base: string): boolean {
+  const running = vm.disks.find((one) => isSameDisk(one, disk));
+  if (snapshot === undefined || snapshot.reference.id !== vm.currentSnapshot || running === undefined) return false;
+  return running.file !== disk.file && running.parents[0] === base && disk.parents[0] === base;
 }
 
 /** As in CDI, only the Secret's CA is trusted, whatever applies to vCenter. */
 function tlsOf(folder: string, host: string): WireTls {
-  const read = (file: string): string => fs.readFileSync(path.join(folder, file), "utf8");
+  const read = (file: string): string => {
+    const { certificates, warnings } = readOwnCertificates({ folders: [], files: [path.join(folder, file)] });
+    if (certificates.length === 0) throw new Error(warnings.join("; "));
+    return certificates.join("");
+  };
   try {
     const { ca, cert, key } = NBD_TLS_FILES;
-    const client = { cert: read(cert), key: read(key) };
+    const client = { cert: read(cert), key: decodeText(fs.readFileSync(path.join(folder, key))) };
     return { ...serverTlsOptions({ folders: [], insecure: false }, { ca: read(ca) }, client), host };
   } catch (error) {
     throw new UsageError(`cannot use the certificates for nbds:// in ${folder}: ${reasonOf(asError(error))}`, {

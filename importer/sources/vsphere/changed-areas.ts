@@ -12,6 +12,8 @@ import type { ChosenDisk } from "./choose-transport.ts";
 import { isChangeId, isSameDisk } from "./disks.ts";
 import { faultType } from "./session.ts";
 import { child, childCount, referenceTo } from "./soap.ts";
+import { markWait } from "../../http/timing/outage.ts";
+import type { WHOLE_COPY_CAUSES } from "../../contract/waits.ts";
 
 const METHOD = "QueryChangedDiskAreas";
 
@@ -23,18 +25,26 @@ const UNKNOWN_CHANGE_ID: readonly unknown[] = ["FileFault", "InvalidArgument"];
 
 /**
  * @param alignment of the export's reads
+ * @returns the cause instead, if tracking does not reach back to the base. A fault cannot show that: an older snapshot gives the same
  * @throws SourceError, UsageError, Interrupted
  */
-export async function queryChanges(chosen: ChosenDisk, base: BaseDisk, alignment: number): Promise<ChangedBlocks> {
+export async function queryChanges(
+  chosen: ChosenDisk,
+  base: BaseDisk,
+  alignment: number,
+): Promise<ChangedBlocks | keyof typeof WHOLE_COPY_CAUSES> {
   const { scope, state, disk } = chosen;
   const { session, signal } = scope;
   if (state.snapshot === undefined) throw new Error("a delta needs a snapshot");
+  if (disk.changeId === undefined) return "CHANGE_TRACKING_OFF";
   const query = {
     snapshot: referenceTo(state.snapshot.reference),
     deviceKey: disk.key,
     startOffset: "0",
     changeId: await changeIdOf(chosen, base),
   };
+  if (trackingOf(disk.changeId) !== trackingOf(query.changeId)) return "CHANGE_TRACKING_RESET";
+  using _ = markWait(session.http.outage, "vSphere to list the changed areas");
   const changed = new ChangedBlocks(disk.capacity, alignment);
   const add = (start: number | undefined, length: number | undefined): void => {
     if (start === undefined || length === undefined || start >= disk.capacity) throw session.invalid(METHOD);
@@ -75,9 +85,14 @@ async function changeIdOf({ inventory, state, disk }: ChosenDisk, { checkpoint, 
   });
 }
 
+/** The part of a change ID that stays the same until tracking is reset. */
+function trackingOf(changeId: string): string {
+  return changeId.toLowerCase().replace(/\/.*/, "");
+}
+
 function explainFault(error: unknown): never {
   if (!(error instanceof SourceError) || !UNKNOWN_CHANGE_ID.includes(faultType(error))) throw error;
   throw amended(error, {
-    remedy: advise`The previous checkpoint may be wrong, or changed block tracking may have been reset. ${START_OVER}`,
+    remedy: advise`The previous checkpoint may be wrong, or newer than the current one. ${START_OVER}`,
   });
 }

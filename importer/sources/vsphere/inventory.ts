@@ -8,7 +8,7 @@ import { OPTION } from "../../options.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { disksNamed, isSameDisk, parseDisks, type VirtualDisk } from "./disks.ts";
 import { shownName } from "./object-names.ts";
-import type { Session } from "./session.ts";
+import type { CallOptions, Session } from "./session.ts";
 import { child, referenceOf, type Reference } from "./soap.ts";
 
 /** vSphere allows a VM at most 496 snapshots. */
@@ -34,6 +34,8 @@ export interface VirtualMachine {
   readonly revision: string;
   readonly disks: readonly VirtualDisk[];
   readonly snapshots: readonly Snapshot[];
+  /** The ID of the snapshot that the VM's present state follows. */
+  readonly currentSnapshot: string | undefined;
 }
 
 /** A VM as it is now, or as of a snapshot. */
@@ -43,13 +45,18 @@ export interface VmState {
   readonly disks: readonly VirtualDisk[];
 }
 
+/** Identifies the state of a snapshot, or of a VM that is powered off. */
+export function revisionOf({ vm, snapshot }: VmState): string {
+  return snapshot?.reference.id ?? vm.revision;
+}
+
 export class Inventory {
   readonly #session: Session;
-  readonly #options: { readonly signal: AbortSignal };
+  readonly #options: CallOptions;
 
-  constructor(session: Session, signal: AbortSignal) {
+  constructor(session: Session, options: CallOptions) {
     this.#session = session;
-    this.#options = { signal };
+    this.#options = options;
   }
 
   /**
@@ -67,6 +74,7 @@ export class Inventory {
       revision: text("config.changeVersion"),
       disks: this.#disksIn(values),
       snapshots: snapshotsIn(children(values.get("snapshot") ?? {}, "rootSnapshotList"), []),
+      currentSnapshot: referenceOf(child(values.get("snapshot"), "currentSnapshot"))?.id,
     };
     if (vm.snapshots.length > MAX_SNAPSHOTS) throw this.#session.invalid("RetrievePropertiesEx");
     if (snapshotName === undefined) return { vm, snapshot: undefined, disks: vm.disks };

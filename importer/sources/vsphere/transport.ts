@@ -14,6 +14,7 @@ export type Transport = Pick<
   | "resumes"
   | "explain"
   | "openDelta"
+  | "frozen"
   | "dataProgress"
   | "close"
 >;

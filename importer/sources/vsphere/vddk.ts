@@ -12,6 +12,7 @@ import { nbdSource } from "../nbd/nbd.ts";
 import type { Source } from "../source.ts";
 import { applianceTransport } from "./appliance.ts";
 import { openVsphere, type VsphereOptions } from "./vsphere.ts";
+import { hasLaterStages } from "../../contract/stage.ts";
 
 export interface VddkOptions extends Pick<VsphereOptions, "http" | "signal" | "resources" | "thumbprint"> {
   /** The URL of vCenter or ESXi. Its path is ignored. */
@@ -39,7 +40,7 @@ export async function openVddk(options: VddkOptions): Promise<Source> {
     throw new UsageError("a VMware disk requires both the VM's UUID and the backing file");
   }
   if (socket !== undefined && appliance === undefined) return await openNbdkit(socket, options);
-  const isLastStage = checkpoint.current === undefined || checkpoint.final === "true";
+  const isLastStage = !hasLaterStages(checkpoint);
   if (appliance === undefined && (base !== undefined || !isLastStage)) {
     throw new UsageError(
       "a multi-stage import (warm migration) from VMware needs the NBD address of a copy appliance",

@@ -17,7 +17,7 @@ import type { DiskList, Source } from "../source.ts";
 import { chooseTransport, type ChosenDisk, type OpenTransport } from "./choose-transport.ts";
 import type { VirtualDisk } from "./disks.ts";
 import { whyNoFlatFile } from "./flat-file.ts";
-import { Inventory, type VmState } from "./inventory.ts";
+import { Inventory, revisionOf, type VmState } from "./inventory.ts";
 import { chooseLogin, parseLocator, type VmAddress } from "./locator.ts";
 import { Session } from "./session.ts";
 import { SessionScope } from "./session-scope.ts";
@@ -104,7 +104,7 @@ export async function openVsphere(address: VsphereAddress, options: VsphereOptio
       path: undefined,
       file: undefined,
       capacity: disk.capacity,
-      revision: state.snapshot?.reference.id ?? state.vm.revision,
+      revision: revisionOf(state),
       changeId: disk.changeId,
       transport: how,
       ...(scope.lease === undefined && { confirm: () => requireUnchanged(chosen, options.openExport === undefined) }),
@@ -154,7 +154,7 @@ async function lookUp(
   { vm }: VsphereAddress,
   { snapshot }: VsphereOptions,
 ): Promise<{ readonly inventory: Inventory; readonly state: VmState }> {
-  const inventory = new Inventory(session, signal);
+  const inventory = new Inventory(session, { signal });
   return { inventory, state: await inventory.readState(await new VmFinder(session, signal).find(vm), snapshot) };
 }
 
@@ -193,7 +193,9 @@ function refusalOf({ vm, snapshot }: VmState, disk: VirtualDisk): SourceError | 
  * Checks that the disk cannot have changed while its flat file or its NBD export was read. Unlike a lease, those do not
  * stop anybody from starting the VM or deleting the snapshot.
  */
-async function requireUnchanged({ inventory, state, disk, name }: ChosenDisk, isFlatFile: boolean): Promise<undefined> {
+async function requireUnchanged({ scope, state, disk, name }: ChosenDisk, isFlatFile: boolean): Promise<undefined> {
+  // A failure would discard the finished copy, so this waits for a vCenter that is away.
+  const inventory = new Inventory(scope.session, { signal: scope.signal, policy: "continuation" });
   const { vm } = await inventory.readState(state.vm.reference, undefined);
   const now = { ...state, vm };
   const isFrozen =

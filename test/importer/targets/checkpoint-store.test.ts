@@ -33,6 +33,7 @@ describe("CheckpointStore", () => {
         const first = new CheckpointStore(file, target);
         first.restore(["source"], VIRTUAL_SIZE);
         await first.save(CHECKPOINT);
+        assert.equal(first.isRestored, false, "its own checkpoint would make a new file's holes suspect");
 
         const second = new CheckpointStore(file, { ...target, length });
         assert.equal(second.restore(["source"], VIRTUAL_SIZE)?.jobs, isRestored ? CHECKPOINT.jobs : undefined);

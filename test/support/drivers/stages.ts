@@ -14,7 +14,7 @@ import {
   type WorkerResult,
   type WorkerStart,
 } from "../process/worker.ts";
-import { withLoopDevice } from "../system/loop-device.ts";
+import { withLoopDevice, withTmpfs } from "../system/loop-device.ts";
 import { withTemporaryFolder } from "../system/temporary-folder.ts";
 
 export type Env = Readonly<Record<string, string>>;
@@ -29,14 +29,20 @@ export function checkpoints(current: string, previous = "", isFinal = false): En
   };
 }
 
-/** The volume is 1 MiB larger than the disk. A device starts with random bytes. */
+/** The volume is 1 MiB larger than the disk. A device starts with random bytes. `isTight` leaves a filesystem no further room. */
 export async function withStages<T>(
-  { kind, size, controller }: { kind: "filesystem" | "block"; size: number; controller: "decant" | "CDI" },
+  {
+    kind,
+    size,
+    controller,
+    isTight,
+  }: { kind: "filesystem" | "block"; size: number; controller: "decant" | "CDI"; isTight?: boolean },
   use: (stages: Stages) => Promise<T>,
 ): Promise<T> {
   return await withTemporaryFolder(async (folder) => {
-    const run = (device?: string) => use(new Stages(workerPlace(folder, { device }), size, controller));
-    return kind === "block" ? await withLoopDevice({ size: size + MIB }, run) : await run();
+    const run = (place = {}) => use(new Stages(workerPlace(folder, place), size, controller));
+    if (kind === "block") return await withLoopDevice({ size: size + MIB }, (device) => run({ device }));
+    return isTight ? await withTmpfs(Math.ceil((size + MIB) * 1.06), (data) => run({ data })) : await run();
   });
 }
 
@@ -56,9 +62,18 @@ export class Stages {
   }
 
   start(env: Env, more: WorkerStart = {}): StartedWorker {
-    const own = { DECANT_CONTROLLER: "1", DECANT_LAST_STAGE: this.last ? JSON.stringify(this.last) : "" };
+    const own = {
+      DECANT_CONTROLLER: "1",
+      DECANT_STATE_DIR: this.place.folder,
+      DECANT_LAST_STAGE: this.last ? JSON.stringify(this.last) : "",
+    };
     const size = { IMPORTER_IMAGE_SIZE: String(Math.ceil((this.#size + MIB) * 1.06)) };
     return startWorker(this.place, { env: { ...size, ...(this.#controller === "decant" && own), ...env }, ...more });
+  }
+
+  get hasCheckpoint(): boolean {
+    const names = fs.readdirSync(this.place.device === undefined ? this.place.data : this.place.folder);
+    return names.some((name) => name.endsWith(".decant-resume"));
   }
 
   /** Asserts that the stage succeeds, and that the volume then holds `expected`. */

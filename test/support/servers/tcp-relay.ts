@@ -13,6 +13,8 @@ export interface RelayOptions {
   readonly counts: "to-server" | "to-client";
   /** Ascending byte counts, summed over all connections. */
   readonly cuts?: readonly number[];
+  /** The count at which a connection stalls for good. */
+  readonly holdsAt?: () => number;
   readonly onCut?: (index: number) => void;
 }
 
@@ -43,6 +45,7 @@ export async function withRelay<T>(options: RelayOptions, use: (relay: Relay) =>
     const [from, to] = options.counts === "to-server" ? [client, upstream] : [upstream, client];
     from.on("data", ({ length }) => {
       forwarded += length;
+      if (forwarded >= (options.holdsAt?.() ?? Infinity)) from.unpipe(to);
       if (from.destroyed || forwarded < (options.cuts?.[cuts] ?? Infinity)) return;
       from.destroy();
       to.destroy();

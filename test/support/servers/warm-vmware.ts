@@ -14,6 +14,9 @@ import { makeAuthority } from "./certificates.ts";
 import { changeRandomly, createDisk, flatten, qemuImg } from "./guest-disk.ts";
 import { withServerProcess } from "./server-process.ts";
 import { DATASTORE, PASSWORD, withVsphere, type Vsphere } from "./vsphere.ts";
+import { withRelay } from "./tcp-relay.ts";
+import { until } from "../process/start-decant.ts";
+import type { StartedWorker } from "../process/worker.ts";
 
 export const VM_UUID = "42161d28-2b0c-4a4c-9f52-5c0b0c2b7c11";
 
@@ -50,11 +53,17 @@ export interface WarmVm {
   readonly certDir: string;
   /** Random writes and trims on every disk. */
   change(): void;
+  /** Gives later snapshots change IDs that are unrelated to the earlier ones. */
+  resetTracking(): void;
   /**
    * Removes the last snapshot and takes a new one, as Forklift does.
-   * @param options `disk` overrides what vSphere says of each disk, such as its `parents`
+   * @param options `disk` overrides what vSphere says of each disk, such as its `parents`, and `firstDisk` of the first
    */
-  snapshot(options?: { readonly keepsEarlier?: boolean; readonly disk?: object }): Promise<WarmSnapshot>;
+  snapshot(options?: {
+    readonly keepsEarlier?: boolean;
+    readonly disk?: object;
+    readonly firstDisk?: object;
+  }): Promise<WarmSnapshot>;
   /** The worker's variables for a disk, without checkpoints. */
   environment(disk?: number): Record<string, string>;
 }
@@ -125,7 +134,7 @@ function vmOf(
   certDir: string,
   folder: string,
 ): WarmVm {
-  let [changes, snapshots] = [0, 0];
+  let [changes, snapshots, resets] = [0, 0, 0];
   let latest: string | undefined;
   const pemOf = (name: string) => [name, fs.readFileSync(path.join(certDir, name), "utf8")] as const;
   return {
@@ -136,13 +145,21 @@ function vmOf(
     change() {
       for (const [unit, { file }] of disks.entries()) changeRandomly(file, described[unit]!.content, `${changes++}`);
     },
-    async snapshot({ keepsEarlier = false, disk } = {}) {
+    resetTracking: () => void (resets += 1),
+    async snapshot({ keepsEarlier = false, disk, firstDisk } = {}) {
       if (latest !== undefined && !keepsEarlier) await vsphere.control(`remove-snapshot?uuid=${VM_UUID}&id=${latest}`);
       snapshots += 1;
       const states = disks.map(({ file, frozenFile }, unit) => {
         flatten(file, frozenFile);
         const { content: capacity, ...rest } = described[unit]!;
-        return { ...rest, capacity, changeId: changeIdOf(unit, snapshots), changes: takeChanges(file), ...disk };
+        return {
+          ...rest,
+          capacity,
+          changeId: changeIdOf(unit, snapshots, resets),
+          changes: takeChanges(file),
+          ...disk,
+          ...(unit === 0 && firstDisk),
+        };
       });
       latest = await takeSnapshot(vsphere, folder, `precopy ${snapshots}`, states);
       return { id: latest, changeIds: states.map(({ changeId }) => changeId) };
@@ -155,8 +172,49 @@ function vmOf(
   };
 }
 
-export function changeIdOf(unit: number, snapshot: number): string {
-  return `52 de c0 d9 b9 43 9d 10-61 d5 4c 1b e9 7b 65 0${unit}/${snapshot}`;
+export interface ExportRelay {
+  /** The worker's variables for the first disk, with the relay's address. */
+  readonly env: Record<string, string>;
+  /** The disk whose export new connections reach. */
+  disk: number;
+  forwarded(): number;
+  /** Cuts the connection once, after so many more bytes. */
+  cutAfter(bytes: number): void;
+  /** Sends the signal once the worker has got so many bytes and `isDue`, unless it ends first. It gets no more meanwhile. */
+  stop(worker: StartedWorker, bytes: number, signal: NodeJS.Signals, isDue?: () => boolean): Promise<void>;
+}
+
+/** One NBD address that can serve any of the VM's disks. */
+export async function withExportRelay<T>(vm: WarmVm, use: (relay: ExportRelay) => Promise<T>): Promise<T> {
+  const cuts: number[] = [];
+  let relay: ExportRelay;
+  let holdsAt = Infinity;
+  const options = {
+    port: () => vm.disks[relay.disk]?.port,
+    counts: "to-client",
+    cuts,
+    holdsAt: () => holdsAt,
+  } as const;
+  return await withRelay(options, async ({ port, forwarded, cuts: done }) => {
+    relay = {
+      env: { ...vm.environment(), IMPORTER_VDDK_NBD_CONNECTION: `nbds://127.0.0.1:${port}` },
+      disk: 0,
+      forwarded,
+      cutAfter: (bytes) => void (cuts[done()] = forwarded() + bytes),
+      async stop({ child, ended }, bytes, signal, isDue = () => true) {
+        [holdsAt, cuts.length] = [forwarded() + bytes, done()];
+        await until(() => child.exitCode !== null || (forwarded() >= holdsAt && isDue()));
+        child.kill(signal);
+        await ended;
+        holdsAt = Infinity;
+      },
+    };
+    return await use(relay);
+  });
+}
+
+export function changeIdOf(unit: number, snapshot: number, resets = 0): string {
+  return `52 de c0 d9 b9 43 9d 10-61 d5 4c 1b e9 7b 65 ${resets}${unit}/${snapshot}`;
 }
 
 /** @param disks as vsphere-simulator/inventory.go reads them. @returns the snapshot's ID */
