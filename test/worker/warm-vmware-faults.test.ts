@@ -59,8 +59,8 @@ it("a stage that does not fit says to create the DataVolume again, instead of ed
 it("a delta from VMware under decant's controller", { skip }, (t) =>
   withVm("decant", async (vm, stages) => {
     const { vsphere, disks } = vm;
-    // The same boot loader on two disks.
-    for (const { file } of disks.slice(0, 2)) runCommands(file, ["write -P 5 512K 64K"]);
+    const bootLoader = ["write -P 0x55 510 1", "write -P 0xaa 511 1", "write -P 5 512K 64K"];
+    for (const { file } of disks.slice(0, 2)) runCommands(file, bootLoader);
     const first = await vm.snapshot();
     await stages.succeeds({ ...vm.environment(), ...checkpoints(first.id) }, disks[0]!.bytes());
     // Only the first and the last of the simulator's answers have changes.
@@ -236,6 +236,18 @@ it("a whole disk from a copy appliance", { skip }, (t) =>
       vm.change();
       const next = await vm.snapshot({ disk: { changeId: "", changes: [] } });
       await stages.succeeds({ ...env, ...checkpoints(next.id, id) }, disks[0]!.bytes());
+    });
+
+    await t.test("is copied when tracking is turned on, to a bare filesystem that kept only its tables", async () => {
+      const { file } = disks[0]!;
+      runCommands(file, ["write -P 6 0 64K", "write -P 7 512K 64K"]);
+      const off = await vm.snapshot({ disk: { changeId: "", changes: [] } });
+      const env = { ...vm.environment(), ...checkpoints(off.id, stages.last?.checkpoint) };
+      await stages.succeeds(env, disks[0]!.bytes());
+      runCommands(file, ["write -P 8 0 64K", `write -P 8 1M ${size - MIB}`]);
+      const tracked = await vm.snapshot({ disk: { changes: [] } });
+      const { log } = await stages.succeeds({ ...env, ...checkpoints(tracked.id, off.id) }, disks[0]!.bytes());
+      assert.match(log, /CHANGE_TRACKING_RESET/);
     });
 
     await t.test("outlasts a vCenter that is away after the last byte", async () => {

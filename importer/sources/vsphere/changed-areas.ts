@@ -37,13 +37,9 @@ export async function queryChanges(
   const { session, signal } = scope;
   if (state.snapshot === undefined) throw new Error("a delta needs a snapshot");
   if (disk.changeId === undefined) return "CHANGE_TRACKING_OFF";
-  const query = {
-    snapshot: referenceTo(state.snapshot.reference),
-    deviceKey: disk.key,
-    startOffset: "0",
-    changeId: await changeIdOf(chosen, base),
-  };
-  if (trackingOf(disk.changeId) !== trackingOf(query.changeId)) return "CHANGE_TRACKING_RESET";
+  const changeId = await changeIdOf(chosen, base);
+  if (changeId === undefined || trackingOf(disk.changeId) !== trackingOf(changeId)) return "CHANGE_TRACKING_RESET";
+  const query = { snapshot: referenceTo(state.snapshot.reference), deviceKey: disk.key, startOffset: "0", changeId };
   using _ = markWait(session.http.outage, "vSphere to list the changed areas");
   const changed = new ChangedBlocks(disk.capacity, alignment);
   const add = (start: number | undefined, length: number | undefined): void => {
@@ -73,14 +69,18 @@ export async function queryChanges(
   return changed;
 }
 
-/** The recorded ID comes before a lookup, because the earlier snapshot has usually been removed. */
-async function changeIdOf({ inventory, state, disk }: ChosenDisk, { checkpoint, stage }: BaseDisk): Promise<string> {
+/**
+ * The record comes before a lookup, because the earlier snapshot has usually been removed.
+ * @returns undefined if tracking was off at the base
+ */
+async function changeIdOf(chosen: ChosenDisk, { checkpoint, stage }: BaseDisk): Promise<string | undefined> {
+  const { inventory, state, disk } = chosen;
   if (isChangeId(checkpoint)) return checkpoint;
-  if (stage?.changeId !== undefined) return stage.changeId;
+  if (stage !== undefined) return stage.changeId;
   const { disks } = await inventory.readState(state.vm.reference, checkpoint);
-  const changeId = disks.find((earlier) => isSameDisk(earlier, disk))?.changeId;
-  if (changeId !== undefined) return changeId;
-  throw new UsageError(`the snapshot ${quoted(checkpoint)} has no change ID for the disk ${quoted(disk.file)}`, {
+  const earlier = disks.find((other) => isSameDisk(other, disk));
+  if (earlier !== undefined) return earlier.changeId;
+  throw new UsageError(`the snapshot ${quoted(checkpoint)} does not have the disk ${quoted(disk.file)}`, {
     remedy: START_OVER,
   });
 }
