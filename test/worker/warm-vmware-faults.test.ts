@@ -59,8 +59,8 @@ it("a stage that does not fit says to create the DataVolume again, instead of ed
 it("a delta from VMware under decant's controller", { skip }, (t) =>
   withVm("decant", async (vm, stages) => {
     const { vsphere, disks } = vm;
-    const bootLoader = ["write -P 0x55 510 1", "write -P 0xaa 511 1", "write -P 5 512K 64K"];
-    for (const { file } of disks.slice(0, 2)) runCommands(file, bootLoader);
+    // The same boot loader, or the same tables of ext4, on two disks.
+    for (const { file } of disks.slice(0, 2)) runCommands(file, ["write -P 5 512K 64K"]);
     const first = await vm.snapshot();
     await stages.succeeds({ ...vm.environment(), ...checkpoints(first.id) }, disks[0]!.bytes());
     // Only the first and the last of the simulator's answers have changes.
@@ -238,15 +238,14 @@ it("a whole disk from a copy appliance", { skip }, (t) =>
       await stages.succeeds({ ...env, ...checkpoints(next.id, id) }, disks[0]!.bytes());
     });
 
-    await t.test("is copied when tracking is turned on, to a bare filesystem that kept only its tables", async () => {
-      const { file } = disks[0]!;
-      runCommands(file, ["write -P 6 0 64K", "write -P 7 512K 64K"]);
-      const off = await vm.snapshot({ disk: { changeId: "", changes: [] } });
-      const env = { ...vm.environment(), ...checkpoints(off.id, stages.last?.checkpoint) };
-      await stages.succeeds(env, disks[0]!.bytes());
-      runCommands(file, ["write -P 8 0 64K", `write -P 8 1M ${size - MIB}`]);
+    await t.test("is copied when change tracking is turned on between two stages", async () => {
+      const previous = stages.last?.checkpoint;
+      vm.change();
       const tracked = await vm.snapshot({ disk: { changes: [] } });
-      const { log } = await stages.succeeds({ ...env, ...checkpoints(tracked.id, off.id) }, disks[0]!.bytes());
+      const { log } = await stages.succeeds(
+        { ...vm.environment(), ...checkpoints(tracked.id, previous) },
+        disks[0]!.bytes(),
+      );
       assert.match(log, /CHANGE_TRACKING_RESET/);
     });
 

@@ -17,9 +17,6 @@ const HEAD_LENGTH = MIB + 2 * SAMPLE_LENGTH;
 
 const SPREAD_SAMPLES = 29;
 
-/** Ends a first sector that has a partition table. */
-const BOOT_SIGNATURE = Buffer.of(0x55, 0xaa);
-
 const CHECK_ADDRESS = "First make sure that the NBD address is this disk's, and correct it if needed.";
 
 interface Sample {
@@ -48,9 +45,8 @@ export async function requireRelated(client: NbdExport, base: BaseDisk): Promise
     .map(({ start }) => ({ start: alignDown(start, SAMPLE_LENGTH), end: client.size }))
     .filter(({ start, end }) => start < end);
   const samples = (await compareSamples(client, base, regions)).filter(({ hasData }) => hasData);
-  // Behind a partition table lies a boot loader, which many disks have in common.
-  const isBootable = BOOT_SIGNATURE.equals(base.read({ start: 0, end: Math.min(client.size, 512) }).subarray(510));
-  const telling = samples.filter(({ start }) => !isBootable || start === 0 || start >= HEAD_LENGTH);
+  // Behind the identifiers in a disk's first block lie a boot loader or ext4's tables, which many disks have in common.
+  const telling = samples.filter(({ start }) => start === 0 || start >= HEAD_LENGTH);
   if (samples.length === 0 || (telling.length > 0 ? telling : samples).some(({ isEqual }) => isEqual)) return;
   const message = `${client.name} and the volume seem to hold different disks: vSphere cannot say what has changed, and their samples share no data`;
   throw new SourceError("SOURCE_CHANGED", message, {
