@@ -276,8 +276,9 @@ it("a whole disk from a copy appliance", { skip }, (t) =>
 
     await vsphere.control(`power-off?uuid=${VM_UUID}`);
     const cutOff = (ports: (number | undefined)[], use: (env: Env) => Promise<unknown>, cuts = [5 * MIB]) =>
-      withRelay({ port: () => (ports.length > 1 ? ports.shift() : ports[0]), counts: "to-client", cuts }, (relay) =>
-        use({ ...vm.environment(), ...atPort(relay.port) }),
+      withRelay(
+        { port: () => (ports.length > 1 ? ports.shift() : ports[0]), counts: "to-client", cuts, cutsEarly: true },
+        (relay) => use({ ...vm.environment(), ...atPort(relay.port) }),
       );
     const [own, equal, smaller] = disks.map(({ port }) => port);
 

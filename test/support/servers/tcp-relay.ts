@@ -13,6 +13,8 @@ export interface RelayOptions {
   readonly counts: "to-server" | "to-client";
   /** Ascending byte counts, summed over all connections. */
   readonly cuts?: readonly number[];
+  /** Drops the chunk that reaches a cut. Otherwise up to 64 KiB more than the count get through. */
+  readonly cutsEarly?: boolean;
   /** The count at which a connection stalls for good. */
   readonly holdsAt?: () => number;
   readonly onCut?: (index: number) => void;
@@ -43,7 +45,7 @@ export async function withRelay<T>(options: RelayOptions, use: (relay: Relay) =>
       socket.on("error", () => other.destroy()).pipe(other);
     }
     const [from, to] = options.counts === "to-server" ? [client, upstream] : [upstream, client];
-    from.on("data", ({ length }) => {
+    from[options.cutsEarly ? "prependListener" : "on"]("data", ({ length }) => {
       forwarded += length;
       if (forwarded >= (options.holdsAt?.() ?? Infinity)) from.unpipe(to);
       if (from.destroyed || forwarded < (options.cuts?.[cuts] ?? Infinity)) return;
