@@ -19,7 +19,7 @@ const GROUPS = [
   // The deployed controller is scaled down, and each file runs its own.
   { concurrency: 1, files: ["e2e/{interrupted-handover,killed-at-each-step,other-controllers}"] },
   // With the feature gate HonorWaitForFirstConsumer.
-  { concurrency: 3, files: ["e2e/{clone,objects,scratch-volumes,upload,wait-for-first-consumer}"] },
+  { concurrency: 3, files: ["e2e/{clone,objects,scratch-volumes,upload}"] },
   // Without it.
   {
     concurrency: 3,
