@@ -42,10 +42,6 @@ process.exitCode = await main(process.argv.slice(2));
 
 async function main(args: readonly string[]): Promise<number> {
   const files = testFiles(args);
-  if (files.length === 0) {
-    console.error(`no test file matches ${args.join(" ")}`);
-    return 2;
-  }
   installTools(files);
   if (args.includes("--install-only")) return 0;
   await prepareFor(files, args);
@@ -61,7 +57,8 @@ async function main(args: readonly string[]): Promise<number> {
       return status;
     };
     const status = isFiltered ? runScripts(files) : runBatches(batchesOf(files), folder, runScripts);
-    process.stdout.write(summary);
+    // Each process has its own total, and the last one may have no failure.
+    process.stdout.write(status === 0 ? summary : `${summary}\nThe run failed.\n`);
     return status;
   });
 }

@@ -66,7 +66,6 @@ async function showControllers(): Promise<void> {
 
 function runTests(args: readonly string[], folder: string): number {
   const files = testFiles([...args, "--tier=cluster"]);
-  if (files.length === 0) throw new Error(`no test file matches ${args.join(" ")}`);
   const shared = GROUPS.map(({ concurrency, files: patterns }) => {
     const group = files.filter((file) => patterns.some((one) => path.matchesGlob(file, `test/cluster/${one}.test.ts`)));
     return [group, concurrency] as const;

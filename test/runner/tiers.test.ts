@@ -20,3 +20,7 @@ it("no test that runs beside the cluster needs the browser", () => {
 it("an unknown tier is refused, also beside a known one", () => {
   assert.throws(() => testFiles(["--tier=fast", "--tier=sweep"]), /no tier sweep/);
 });
+
+it("a path without tests is refused, also beside one that has some", () => {
+  assert.throws(() => testFiles(["test/formats", "test/fromats"]), /no test file matches test\/fromats/);
+});
